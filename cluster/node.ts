@@ -166,6 +166,8 @@ export class ClusterNode {
   readonly following: SharedTexts;
   /** Which of them are this node's where a client asks every node. */
   readonly leadership: Leadership;
+  /** What other nodes can ask this one. */
+  readonly queries = new Queries();
   readonly #world: World;
   readonly #store: Store;
   readonly #heldBack: HeldBackStore | undefined;
@@ -495,7 +497,7 @@ export class ClusterNode {
     this.#windows = new KeyWindows(world, replica, hashOfCluster(options.secret));
     const scanAnswers = new ScanAnswers(world, replica, keyspaces, partitionCount, this.#windows);
     this.walk = new KeyspaceWalk(this.#coordination, scanAnswers);
-    const queries = new Queries();
+    const { queries } = this;
     queries.on(QUERY_KIND.scan, scanAnswers.answer);
     if (gossip) queries.on(QUERY_KIND.gossip, gossip.answer);
     queries.on(QUERY_KIND.reap, local.answer);

@@ -13,6 +13,7 @@ import type { Settings } from './config/settings.js';
 import { KeyspaceEvents } from './events/keyspace-events.js';
 import type { FaultInjection } from './faults/fault-injection.js';
 import { Following } from './follow/following.js';
+import { AllNodes } from './insight/all-nodes.js';
 import type { ClientRegistry } from './net/client-registry.js';
 import { AnswerTimes } from './observe/answer-times.js';
 import type { HotKeys } from './observe/hot-keys.js';
@@ -80,6 +81,7 @@ export class Server {
   readonly following: Following;
   readonly waitingWrites: WaitingWrites;
   readonly saves: Saves;
+  readonly allNodes: AllNodes;
   readonly #loopWatch: LoopWatch;
   /** 40 hex digits, different for each start. */
   readonly runId = randomBytes(20).toString('hex');
@@ -111,6 +113,7 @@ export class Server {
     this.waitingWrites = new WaitingWrites(parts, parts.node.writes, () => this.config.requestTimeoutMs);
     this.memory = new MemoryMeter(parts.node, parts.clients);
     this.saves = new Saves(parts.node, parts.clock);
+    this.allNodes = new AllNodes(parts.node, parts.timers, parts.log);
     this.slowLog = new SlowLog(parts.clock, () => this.config.slowlogMaxLen);
     this.spikes = parts.spikes;
     this.#loopWatch = new LoopWatch(parts.settings, parts.spikes, parts.clock, parts.timers);

@@ -33,6 +33,7 @@ export const QUERY_KIND = {
   onBehalf: 29,
   following: 30,
   makeSafe: 31,
+  insight: 32,
 } as const;
 
 /**

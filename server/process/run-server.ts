@@ -7,6 +7,7 @@ import { nodeRandom } from '../../cluster/ports/node-random.js';
 import { AccessControl } from '../acl/access-control.js';
 import { CommandTable } from '../catalogue/command-table.js';
 import { openKeysWith } from '../collections/key-function.js';
+import { answerStatus } from '../commands/dynamo/dynamo-status.js';
 import { commandRows, keyFunctions } from '../commands/table.js';
 import { cacheBytes } from '../config/cache-bytes.js';
 import type { Config } from '../config/config.js';
@@ -91,6 +92,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
     faults,
     shutDown,
   });
+  answerStatus(server);
   const listener = new ClientListener(world, clients, limits, new Dispatcher(server, commands));
   // Nobody is to log in here who was deleted while this node was away.
   await node.usersHeard();

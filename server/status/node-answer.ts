@@ -10,10 +10,13 @@ export interface NodeAnswer {
   readonly users: ReadonlyMap<string, string> | undefined;
 }
 
+/** The sections of `INFO` that every node is asked for. */
+export const SECTIONS = ['server', 'membership', 'dynamo', 'healing', 'latency', 'keyspace', 'persistence', 'tls'];
+
 /** The commands whose replies make an answer; `sections` of INFO beside those that every node is asked for. */
 export function questions(...sections: readonly string[]): readonly (readonly string[])[] {
   return [
-    ['INFO', 'server', 'membership', 'dynamo', 'healing', 'latency', 'keyspace', 'persistence', 'tls', ...sections],
+    ['INFO', ...SECTIONS, ...sections],
     ['DYNAMO', 'TRANSFERS'],
     ['CLUSTER', 'INFO'],
     ['ACL', 'LIST'],

@@ -4,6 +4,7 @@ import { Redis } from 'ioredis';
 import { ask } from '../../scripts/processes/ask.js';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/processes/node-start.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import type { StatusReport } from '../../server/insight/status-report.js';
 import type { ClusterStatus } from '../../server/status/status-fields.js';
 import { READY_MS, runProgram, TestCluster } from './processes.js';
 
@@ -34,6 +35,31 @@ test.serial('status tells every node and its keys, for people and for machines',
     const { code, output } = await runProgram(process.execPath, [...STATUS, '--port', port]);
     return (code === 0 && CALM.test(output)) || output;
   });
+});
+
+test.serial('DYNAMO STATUS has the verdict of cartwheel status, and what each node sees', async (t) => {
+  const cluster = await TestCluster.start();
+  t.teardown(() => cluster.close());
+  const [port = 0] = cluster.ports;
+  const dead = cluster.node(2);
+  const deadId = await ask(dead.port, 'CLUSTER', 'MYID');
+  const report = async () => JSON.parse(String(await ask(port, 'DYNAMO', 'STATUS'))) as StatusReport;
+  await waitUntil('all is well', READY_MS, async () => (await report()).faults.join() || true);
+  await dead.kill();
+  await ask(port, 'SET', 'missed', 'v');
+  let told = await report();
+  await waitUntil('both others miss it, and one keeps a hint', READY_MS, async () => {
+    told = await report();
+    const views = Object.values(told.views);
+    const missing = views.filter(({ unreached }) => unreached.join() === deadId);
+    return (missing.length === 2 && views.some(({ hints }) => hints[0]?.node === deadId)) || JSON.stringify(views);
+  });
+  const { output } = await runProgram(process.execPath, [...STATUS, '--port', port, '--json']);
+  t.deepEqual(told.faults, [`127.0.0.1:${dead.port} is down`]);
+  t.deepEqual(told.faults, (JSON.parse(output) as ClusterStatus).faults);
+  t.regex(told.remedies[0] ?? '', new RegExp(`CLUSTER FORGET ${deadId}`));
+  t.deepEqual([...new Set(told.ring.owners)].sort(), [0, 1, 2]);
+  t.is(told.ring.short.length, told.partitions);
 });
 
 test.serial(

@@ -12,7 +12,7 @@ function ownHost({ config }: Server, { name, localAddress }: ClientConnection): 
   return name.startsWith('ioredis-cluster') ? localAddress.replace(/:\d+$/, '').replace(/^\[|\]$/g, '') : '';
 }
 
-export function mapOf(server: Server, connection: ClientConnection): ClusterMap {
+export function mapOf(server: Server, connection?: ClientConnection): ClusterMap {
   const { node } = server;
   const keyspace = node.keyspaces.of('');
   return clusterMap({
@@ -26,7 +26,7 @@ export function mapOf(server: Server, connection: ClientConnection): ClusterMap 
       const agoMs = node.peers.get(id)?.heardMsAgo();
       return agoMs === undefined ? 0 : server.clock.nowMs() - agoMs;
     },
-    ownHost: ownHost(server, connection),
+    ownHost: connection && ownHost(server, connection),
     portsOf: (member) => node.portBook.portsOf(member),
   });
 }

@@ -16,33 +16,30 @@ export interface ShownTransfer extends TransferProgress {
  */
 export function writeTransfers(out: ReplyBuffer, transfers: readonly ShownTransfer[]): void {
   out.array(transfers.length);
-  for (const transfer of transfers) {
-    const { direction, peer, member, etaSeconds, waitsSinceMs } = transfer;
-    out.map(11);
-    writeText(out, 'direction', direction);
-    writeText(out, 'node', peer);
-    writeText(out, 'address', member === undefined ? '' : `${member.host}:${member.port}`);
-    writeCount(out, 'partitions-done', transfer.partitionsDone);
-    writeCount(out, 'partitions', transfer.partitionsTotal);
-    writeCount(out, 'keys', transfer.keys);
-    writeCount(out, 'bytes', transfer.bytes);
-    writeCount(out, 'bytes-a-second', transfer.bytesPerSecond);
-    out.bulkText('eta-seconds');
-    if (etaSeconds === undefined) out.nullBulk();
-    else out.integer(Math.ceil(etaSeconds));
-    writeText(out, 'started', new Date(transfer.startedMs).toISOString());
-    out.bulkText('waits-since');
-    if (waitsSinceMs === undefined) out.nullBulk();
-    else out.bulkText(new Date(waitsSinceMs).toISOString());
+  for (const fields of transfers.map(transferFields)) {
+    out.map(fields.length);
+    for (const [name, value] of fields) {
+      out.bulkText(name);
+      if (value === null) out.nullBulk();
+      else if (typeof value === 'number') out.integer(Math.round(value));
+      else out.bulkText(value);
+    }
   }
 }
 
-function writeText(out: ReplyBuffer, name: string, text: string): void {
-  out.bulkText(name);
-  out.bulkText(text);
-}
-
-function writeCount(out: ReplyBuffer, name: string, count: number): void {
-  out.bulkText(name);
-  out.integer(Math.round(count));
+export function transferFields(transfer: ShownTransfer): [name: string, value: string | number | null][] {
+  const { direction, peer, member, etaSeconds, waitsSinceMs } = transfer;
+  return [
+    ['direction', direction],
+    ['node', peer],
+    ['address', member === undefined ? '' : `${member.host}:${member.port}`],
+    ['partitions-done', transfer.partitionsDone],
+    ['partitions', transfer.partitionsTotal],
+    ['keys', transfer.keys],
+    ['bytes', transfer.bytes],
+    ['bytes-a-second', transfer.bytesPerSecond],
+    ['eta-seconds', etaSeconds === undefined ? null : Math.ceil(etaSeconds)],
+    ['started', new Date(transfer.startedMs).toISOString()],
+    ['waits-since', waitsSinceMs === undefined ? null : new Date(waitsSinceMs).toISOString()],
+  ];
 }

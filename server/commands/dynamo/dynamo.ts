@@ -16,6 +16,7 @@ import { HELP_ROW } from '../subcommand-help.js';
 import { empty, fill } from './dynamo-fill.js';
 import { writeHints } from './dynamo-hints.js';
 import { type KeyPlace, writeOwners, writeVersions } from './dynamo-replies.js';
+import { status } from './dynamo-status.js';
 import { writePartitionSync, writeSync } from './dynamo-sync.js';
 import { writeTransfers } from './dynamo-transfers.js';
 
@@ -226,6 +227,17 @@ const subcommands: readonly CommandRow[] = [
     summary: 'Tells which nodes a key belongs to, and which of them can be reached',
     tips: ['nondeterministic_output'],
     run: owners,
+  },
+  {
+    ...COMMON,
+    ...ADMIN,
+    name: 'status',
+    arity: 2,
+    flags: ['admin', 'noscript', 'stale'],
+    complexity: 'O(N) where N is the number of nodes, all of which are asked',
+    summary: 'Tells as JSON whether all is well, as `cartwheel status` does, and who has which partition',
+    tips: ['nondeterministic_output'],
+    run: status,
   },
   {
     ...COMMON,

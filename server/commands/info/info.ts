@@ -20,7 +20,7 @@ const SECTIONS: readonly InfoSection[] = [
 const EVERYTHING: ReadonlySet<string> = new Set(['all', 'everything']);
 
 /** The text of `INFO` for these sections, in a fixed order. Unknown names are left out. */
-function infoText(server: Server, asked: readonly string[]): string {
+export function infoText(server: Server, asked: readonly string[]): string {
   const names = new Set(asked.length === 0 ? ['default'] : asked.map((name) => name.toLowerCase()));
   const wantsAll = [...names].some((name) => EVERYTHING.has(name));
   return SECTIONS.filter(

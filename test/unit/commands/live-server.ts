@@ -16,6 +16,7 @@ import { pause } from '../../../scripts/processes/wait.js';
 import { AccessControl } from '../../../server/acl/access-control.js';
 import { CommandTable } from '../../../server/catalogue/command-table.js';
 import { openKeysWith } from '../../../server/collections/key-function.js';
+import { answerStatus } from '../../../server/commands/dynamo/dynamo-status.js';
 import { commandRows, keyFunctions } from '../../../server/commands/table.js';
 import { completeConfig } from '../../../server/config/config.js';
 import { Settings } from '../../../server/config/settings.js';
@@ -134,6 +135,7 @@ export class LiveServer {
         live.stopsAsked++;
       },
     });
+    answerStatus(server);
     const listener = new ClientListener(world, clients, limits, new Dispatcher(server, commands));
     const port = await listener.listen({ bind: ['127.0.0.1'], port: config.port, backlog: 16 });
     const live = new LiveServer(port, server);

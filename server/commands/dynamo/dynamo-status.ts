@@ -1,0 +1,87 @@
+/** `DYNAMO STATUS`: what `cartwheel status` finds out, over the links between the nodes. */
+import { countReachable } from '../../../cluster/coordinator/target.js';
+import type { Partition } from '../../../cluster/ring/slots.js';
+import type { NodeView, RingReport, StatusReport } from '../../insight/status-report.js';
+import type { Server } from '../../server.js';
+import { statusOf } from '../../status/cluster-status.js';
+import { faultsOf, remediesOf } from '../../status/faults.js';
+import { readInfo } from '../../status/info-text.js';
+import { type NodeAnswer, SECTIONS } from '../../status/node-answer.js';
+import type { NodeStatus } from '../../status/status-fields.js';
+import { infoText as clusterInfoText } from '../cluster/cluster-map.js';
+import { mapOf } from '../cluster/shown-map.js';
+import type { Call } from '../command.js';
+import { infoText } from '../info/info.js';
+import { transferFields } from './dynamo-transfers.js';
+import { answerWithReport } from './report-reply.js';
+
+const QUESTION = 'status';
+
+/** What a node tells of itself. */
+interface Told {
+  readonly info: string;
+  readonly transfers: unknown;
+  /** Null: it has users of its own. */
+  readonly users: readonly (readonly [name: string, rules: string])[] | null;
+  readonly view: NodeView;
+}
+
+/** From now on this node tells others how it is. */
+export function answerStatus(server: Server): void {
+  server.allNodes.answer(QUESTION, (): Told => {
+    const { node, access, config } = server;
+    return {
+      info: infoText(server, SECTIONS),
+      transfers: node.transfers().map((transfer) => transferFields({ ...transfer, member: undefined }).flat()),
+      users: config.clusterUsers ? access.users.all().map((user) => [user.name, user.describe()]) : null,
+      view: viewOf(server),
+    };
+  });
+}
+
+export function status(call: Call): void {
+  answerWithReport(call, reportOf(call.server));
+}
+
+async function reportOf(server: Server): Promise<StatusReport> {
+  const { answers: told, older } = await server.allNodes.ask<Told>(QUESTION);
+  const { id, host, port } = server.node.membership.self;
+  const answers = new Map<string, NodeAnswer>([...told].map(([node, answer]) => [node, answerOf(answer)]));
+  const ofCluster = readInfo(`${infoText(server, ['members'])}${clusterInfoText(mapOf(server))}`);
+  const view = { info: new Map([...(answers.get(id)?.info ?? []), ...ofCluster]), transfers: [], users: undefined };
+  const known = statusOf(`${host}:${port}`, view, answers, new Date(server.clock.nowMs()));
+  // A node of an older version has answered too, though with nothing.
+  const nodes = known.nodes.map((node) => (older.some((one) => one === node.id) ? { ...node, answered: true } : node));
+  const facts = { ...known, nodes };
+  const views = Object.fromEntries([...told].map(([node, answer]) => [node, answer.view]));
+  return { ...facts, faults: faultsOf(facts), remedies: remediesOf(facts), ring: ringOf(server, nodes), views };
+}
+
+function answerOf({ info, transfers, users }: Told): NodeAnswer {
+  return { info: readInfo(info), transfers, users: users === null ? undefined : new Map(users) };
+}
+
+function viewOf({ node, statistics, clients }: Server): NodeView {
+  const { counters } = node;
+  return {
+    unreached: [...node.peers.values()].filter((peer) => !peer.reachable()).map(({ id }) => id),
+    hints: node.hints.byTarget().flatMap(({ target, count }) => (count > 0 ? { node: target, count } : [])),
+    commandsPerSecond: statistics.opsPerSecond,
+    clients: clients.count,
+    repaired: counters.read_repairs + counters.exchange_keys_pushed + counters.exchange_keys_pulled,
+  };
+}
+
+function ringOf({ node }: Server, nodes: readonly NodeStatus[]): RingReport {
+  const indexOf = new Map(nodes.map(({ id }, index) => [id, index]));
+  const { owners } = node.membership.ring();
+  const { n } = node.keyspaces.of('');
+  const moving: number[] = [];
+  const short: number[] = [];
+  for (let partition = 0; partition < owners.length; partition++) {
+    const placement = node.routes.placement(partition as Partition, n);
+    if (placement.receivers > 0) moving.push(partition);
+    if (countReachable(placement.targets, 0, placement.n) < placement.n) short.push(partition);
+  }
+  return { owners: owners.map((owner) => indexOf.get(owner) ?? -1), moving, short };
+}
