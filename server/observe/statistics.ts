@@ -2,8 +2,9 @@ import type { Timer, Timers } from '../../cluster/ports/timers.js';
 import type { CommandTable } from '../catalogue/command-table.js';
 import type { TrafficTotals } from '../net/traffic-totals.js';
 
-/** Limit for different error codes. The codes come from our own texts, so it is never reached. */
+/** Limit for different error codes. Only those of scripts can reach it. */
 const ERROR_CODES_MAX = 128;
+const ERROR_CODE_LENGTH_MAX = 30;
 const SAMPLE_PERIOD_MS = 1000;
 
 /** Counts for `INFO stats` and `INFO errorstats`, besides those that commands and connections keep themselves. */
@@ -45,7 +46,8 @@ export class Statistics {
   countError(text: string): void {
     this.errorReplies++;
     const end = text.indexOf(' ');
-    const code = end < 0 ? text : text.slice(0, end);
+    // Scripts choose their own errors. As in Redis, a code is a short word that can be part of a field's name in `INFO`.
+    const code = end < 0 || end > ERROR_CODE_LENGTH_MAX ? 'ERR' : text.slice(0, end).replaceAll(/[#:\r\n]/g, '_');
     const count = this.errorCounts.get(code);
     if (count === undefined && this.errorCounts.size >= ERROR_CODES_MAX) return;
     this.errorCounts.set(code, (count ?? 0) + 1);
