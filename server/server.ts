@@ -16,6 +16,7 @@ import { Following } from './follow/following.js';
 import { AllNodes } from './insight/all-nodes.js';
 import type { ClientRegistry } from './net/client-registry.js';
 import { AnswerTimes } from './observe/answer-times.js';
+import { DiskMeter } from './observe/disk-meter.js';
 import type { HotKeys } from './observe/hot-keys.js';
 import type { LatencyBook } from './observe/latency-book.js';
 import type { LatencySpikes } from './observe/latency-spikes.js';
@@ -77,6 +78,7 @@ export class Server {
   readonly tracking: TrackedClients;
   readonly events: KeyspaceEvents;
   readonly memory: MemoryMeter;
+  readonly disk: DiskMeter;
   readonly pause: ClientPause;
   readonly following: Following;
   readonly waitingWrites: WaitingWrites;
@@ -112,6 +114,7 @@ export class Server {
     this.following = new Following(parts.node.following, parts.clients);
     this.waitingWrites = new WaitingWrites(parts, parts.node.writes, () => this.config.requestTimeoutMs);
     this.memory = new MemoryMeter(parts.node, parts.clients);
+    this.disk = new DiskMeter(this.config.dir, parts.timers);
     this.saves = new Saves(parts.node, parts.clock);
     this.allNodes = new AllNodes(parts.node, parts.timers, parts.log);
     this.slowLog = new SlowLog(parts.clock, () => this.config.slowlogMaxLen);
@@ -134,6 +137,7 @@ export class Server {
   /** Stops the server's own work. Whoever made the parts has to stop those. */
   close(): void {
     this.#loopWatch.close();
+    this.disk.close();
     this.pause.end();
     this.waitingWrites.end();
     this.statistics.close();

@@ -26,3 +26,5 @@ export const SPIKES_KEPT = 160;
 export const LOOP_PERIOD_MS = 100;
 /** Arguments that `MONITOR` shows. For longer requests it says how many more there are. */
 export const MONITORED_ARGUMENTS_MAX = 1024;
+/** How often the free room of the disk is measured for `INFO`. */
+export const DISK_PERIOD_MS = 2_000;

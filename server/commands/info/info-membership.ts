@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import type { Ring } from '../../../cluster/ring/ring.js';
 import type { Server } from '../../server.js';
 import { elasticOf } from '../cluster/elastic.js';
+import { mapOf } from '../cluster/shown-map.js';
 import { type HoldingCounts, holdingCounts } from './holding-counts.js';
 import type { InfoField, InfoSection } from './info-section.js';
 
@@ -82,8 +83,14 @@ function memberFields(server: Server): InfoField[] {
   });
 }
 
+/** What `CLUSTER INFO` calls `cluster_slots_pfail`, for users who may only run `INFO`. */
+function quorumFields(server: Server): InfoField[] {
+  return [['slots_without_quorum', mapOf(server).slotsWithoutQuorum]];
+}
+
 export const memberSections: readonly InfoSection[] = [
   { name: 'membership', isDefault: true, fields: membershipFields },
-  // Not shown by default, because it counts all partitions of all nodes.
+  // Not shown by default, because they look at all partitions of all nodes.
   { name: 'members', isDefault: false, fields: memberFields },
+  { name: 'quorum', isDefault: false, fields: quorumFields },
 ];

@@ -81,7 +81,15 @@ function memoryFields(server: Server): InfoField[] {
   ];
 }
 
-function persistenceFields({ node, saves }: Server): InfoField[] {
+function diskFields({ space }: Server['disk']): InfoField[] {
+  if (space === undefined) return [];
+  return [
+    ['store_disk_free_bytes', space.freeBytes],
+    ['store_disk_size_bytes', space.allBytes],
+  ];
+}
+
+function persistenceFields({ node, saves, disk }: Server): InfoField[] {
   const replica = node.replica.stats();
   return [
     // Clients wait for 0 before they send anything else.
@@ -111,6 +119,7 @@ function persistenceFields({ node, saves }: Server): InfoField[] {
     ['store_batched_rows', replica.batchedRows],
     ['store_failures', replica.storeFailures],
     ['store_disk_nearly_full', Number(replica.isDiskShort)],
+    ...diskFields(disk),
   ];
 }
 

@@ -73,6 +73,7 @@ test('INFO has the asked-for sections in a fixed order, and the default ones unl
     'Healing',
     'Membership',
     'Members',
+    'Quorum',
     'Peers',
     'TLS',
     'Keyspace',
