@@ -1,6 +1,6 @@
 /**
  * The programs from Debian's packages that the tests and the benchmark use: Redis's own, openssl, which makes certificates, and jq, which
- * examples in the manual use.
+ * examples in the manual use. The tests of metrics need Prometheus, and redis_exporter to compare with.
  */
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
@@ -15,11 +15,29 @@ const PACKAGE_OF_PROGRAM = {
   jq: 'jq',
 };
 
-/** Installs what is missing with apt-get, as root or through sudo without a password; otherwise says what to do. */
+/** What only the tests need. */
+const PACKAGE_OF_TEST_PROGRAM = {
+  prometheus: 'prometheus',
+  promtool: 'prometheus',
+  'prometheus-redis-exporter': 'prometheus-redis-exporter',
+};
+
+/** The programs whose packages bring a service of the same name. */
+const SERVICES = ['redis-server', 'prometheus', 'prometheus-redis-exporter'];
+
 export function ensureRedisTools() {
-  const missing = Object.keys(PACKAGE_OF_PROGRAM).filter((program) => !isOnPath(program));
+  ensure(PACKAGE_OF_PROGRAM);
+}
+
+export function ensureTestTools() {
+  ensure({ ...PACKAGE_OF_PROGRAM, ...PACKAGE_OF_TEST_PROGRAM });
+}
+
+/** Installs what is missing with apt-get, as root or through sudo without a password; otherwise says what to do. */
+function ensure(packageOf) {
+  const missing = Object.keys(packageOf).filter((program) => !isOnPath(program));
   if (missing.length === 0) return;
-  const packages = [...new Set(missing.map((program) => PACKAGE_OF_PROGRAM[program]))];
+  const packages = [...new Set(missing.map((program) => packageOf[program]))];
   const asRoot = rootPrefix();
   if (!isOnPath('apt-get') || asRoot === undefined) {
     throw new SetupError(
@@ -28,8 +46,8 @@ export function ensureRedisTools() {
     );
   }
   console.log(`Installing ${packages.join(', ')} (apt-get) …`);
-  // RUNLEVEL=1: the package must not start a redis-server of its own as a service.
-  const env = ['env', 'DEBIAN_FRONTEND=noninteractive', 'RUNLEVEL=1'];
+  // No package may start its service: RUNLEVEL says so to init scripts, SYSTEMD_OFFLINE to systemd.
+  const env = ['env', 'DEBIAN_FRONTEND=noninteractive', 'RUNLEVEL=1', 'SYSTEMD_OFFLINE=1'];
   const install = [...asRoot, ...env, 'apt-get', 'install', '-y', '-qq', '--no-install-recommends', ...packages];
   const steps = [[...asRoot, ...env, 'apt-get', 'update', '-qq'], install];
   for (const [program, ...args] of steps) {
@@ -39,6 +57,11 @@ export function ensureRedisTools() {
       );
     }
   }
+  // Else they would start with the machine.
+  const services = missing.filter((program) => SERVICES.includes(program));
+  if (services.length === 0 || !isOnPath('systemctl')) return;
+  const [program, ...args] = [...asRoot, ...env, 'systemctl', 'disable', ...services];
+  runHere(program, args);
 }
 
 function isOnPath(program) {

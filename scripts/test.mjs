@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { runChecks } from './checks.mjs';
-import { ensureRedisTools } from './debian-tools.mjs';
+import { ensureTestTools } from './debian-tools.mjs';
 import { build, ensureInstalled, ROOT, SetupError } from './setup.mjs';
 
 /** The lines of ava's summary that mean a failure. */
@@ -19,7 +19,7 @@ let passed = 0;
 let failed = 0;
 try {
   ensureInstalled();
-  ensureRedisTools();
+  ensureTestTools();
   try {
     build();
   } catch (error) {
