@@ -1,0 +1,40 @@
+/** The text that Prometheus reads (exposition format 0.0.4). */
+
+export type Labels = Readonly<Record<string, string>>;
+
+/** A metric, without its values. */
+export interface Metric {
+  readonly name: string;
+  readonly type: 'counter' | 'gauge' | 'histogram' | 'summary';
+  /** One line, without a backslash. */
+  readonly help: string;
+}
+
+/** Collects samples in any order. The format wants those of one metric to stand together. */
+export class Exposition {
+  readonly #lines = new Map<string, string[]>();
+
+  /** A value that is not known is left out. `suffix`: for the parts of histograms and summaries, such as `_sum`. */
+  add({ name, type, help }: Metric, labels: Labels, value: number | undefined, suffix = ''): void {
+    if (value === undefined || !Number.isFinite(value)) return;
+    let lines = this.#lines.get(name);
+    if (lines === undefined) {
+      lines = [`# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`];
+      this.#lines.set(name, lines);
+    }
+    lines.push(`${name}${suffix}${labelText(labels)} ${value}\n`);
+  }
+
+  text(): string {
+    return [...this.#lines.values()].map((lines) => lines.join('')).join('');
+  }
+}
+
+function labelText(labels: Labels): string {
+  const pairs = Object.entries(labels).map(([name, value]) => `${name}="${escaped(value)}"`);
+  return pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
+}
+
+function escaped(value: string): string {
+  return value.replaceAll(/[\\"\n]/g, (char) => (char === '\n' ? '\\n' : `\\${char}`));
+}

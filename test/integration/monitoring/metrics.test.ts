@@ -1,0 +1,166 @@
+/** The metrics of real nodes, beside those that Debian's redis_exporter makes of them. */
+import { spawn } from 'node:child_process';
+import test, { type ExecutionContext } from 'ava';
+import { ask, infoField } from '../../../scripts/processes/ask.js';
+import { freePorts } from '../../../scripts/processes/ports.js';
+import { waitUntil } from '../../../scripts/processes/wait.js';
+import { NodeClient } from '../../../server/dump-files/node-client.js';
+import { CARTWHEEL_ROWS } from '../../../server/metrics/cartwheel-rows.js';
+import { metricsText } from '../../../server/metrics/metrics.js';
+import type { Credentials } from '../../../server/status/ask-node.js';
+import { READY_MS, runProgram, TestCluster } from '../processes.js';
+import { nameOf, readSamples, type Scraped } from './samples.js';
+
+const cluster = await TestCluster.start({ args: ['--keyspace', 'cart: reconcile=siblings'] });
+const { port } = cluster.node(0);
+test.after.always(() => cluster.close());
+
+async function scrapeText(credentials?: Credentials): Promise<string> {
+  const client = await NodeClient.open({ host: '127.0.0.1', port, credentials, tls: undefined });
+  try {
+    return await metricsText(async (...words) => {
+      const reply = await client.ask(...words);
+      if (reply instanceof Error) throw reply;
+      return reply;
+    });
+  } finally {
+    client.close();
+  }
+}
+
+async function scrape(credentials?: Credentials): Promise<Scraped> {
+  return readSamples(await scrapeText(credentials));
+}
+
+function until(series: string, holds: (value: number) => boolean): Promise<void> {
+  return waitUntil(series, READY_MS, async () => {
+    const value = (await scrape()).values.get(series);
+    return (value !== undefined && holds(value)) || `it is ${value}`;
+  });
+}
+
+/** Starts redis_exporter for the first node, and gives what scrapes it. */
+async function startExporter(t: ExecutionContext): Promise<() => Promise<Scraped>> {
+  const address = `127.0.0.1:${await freePorts(1)}`;
+  const args = ['-redis.addr', `127.0.0.1:${port}`, '-web.listen-address', address, '-include-system-metrics'];
+  const child = spawn('prometheus-redis-exporter', [...args, '-redis-only-metrics'], { stdio: 'ignore' });
+  t.teardown(() => child.kill('SIGKILL'));
+  const ofExporter = async () => readSamples(await (await fetch(`http://${address}/metrics`)).text());
+  await waitUntil('redis_exporter', READY_MS, async () => (await ofExporter()).values.get('redis_up') === 1 || 'down');
+  return ofExporter;
+}
+
+/** What redis_exporter says of itself, of databases without keys, and of an option without effect. */
+const NOT_OURS = /^redis_(?:exporter_|target_scrape_|last_key_groups_|config_io_threads)|db="db(?!0")/;
+/** What no scrape changes. */
+const STEADY =
+  /cmd="(?:set|get|eval|lpush)"|^redis_(?:cluster_|db_keys|instance_|keyspace_|errors_|memory_max|slowlog|last_slow|latency_spike|config_|aof_)/;
+
+test.serial('each metric of redis_exporter is there, with its type, its labels and its value', async (t) => {
+  await ask(port, 'CONFIG', 'SET', 'slowlog-log-slower-than', '0', 'latency-monitor-threshold', '1');
+  for (let key = 0; key < 30; key++) await ask(port, 'SET', `key:${key}`, 'value', 'EX', '3600');
+  await ask(port, 'GET', 'key:1');
+  await ask(port, 'GET', 'missing');
+  await ask(port, 'EVAL', 'for i = 1, 1000000 do end', '0');
+  await t.throwsAsync(ask(port, 'LPUSH', 'key:1', 'element'));
+  await ask(port, 'CONFIG', 'SET', 'slowlog-log-slower-than', '-1', 'latency-monitor-threshold', '0');
+  const theirs = await (await startExporter(t))();
+  const ours = await scrape();
+  const wanted = [...theirs.values].filter(([series]) => !NOT_OURS.test(series));
+  t.true(wanted.length > 200 && wanted.some(([series]) => series.startsWith('redis_latency_spike_last')));
+  for (const [series, value] of wanted) {
+    t.true(ours.values.has(series), series);
+    t.is(ours.types.get(nameOf(series)), theirs.types.get(nameOf(series)), series);
+    if (STEADY.test(series)) t.is(ours.values.get(series), value, series);
+  }
+  const start = 'redis_start_time_seconds';
+  t.true(Math.abs(Number(ours.values.get(start)) - Number(theirs.values.get(start))) < READY_MS / 1000);
+});
+
+test.serial('all commands have the same buckets, and these add up to their calls', async (t) => {
+  const { values } = await scrape();
+  const bucketsOf = (cmd: string) =>
+    [...values].filter(([series]) => series.startsWith(`redis_commands_latencies_usec_bucket{cmd="${cmd}"`));
+  const counts = bucketsOf('set').map(([, count]) => count);
+  t.is(counts.length, bucketsOf('eval').length);
+  t.deepEqual(
+    counts,
+    counts.toSorted((a, b) => a - b),
+  );
+  t.deepEqual([counts[0], counts.at(-2), counts.at(-1)], [0, 30, 30]);
+  t.is(values.get('redis_commands_latencies_usec_count{cmd="set"}'), 30);
+});
+
+test.serial('each metric of our own finds its field', async (t) => {
+  await until('cartwheel_disk_free_bytes', (bytes) => bytes > 0);
+  const { values } = await scrape();
+  const names = [...values.keys()].map(nameOf);
+  const rows = CARTWHEEL_ROWS.flatMap((row): readonly { name: string }[] => ('values' in row ? row.values : [row]));
+  for (const { name } of rows.filter((row) => !row.name.includes('certificate'))) {
+    const count = (all: readonly string[]) => all.filter((other) => other === name).length;
+    t.true(count(names) >= count(rows.map((row) => row.name)), name);
+  }
+  const { output } = await runProgram('df', ['-B1', '--output=size', cluster.folder]);
+  t.is(values.get('cartwheel_disk_size_bytes'), Number(output.split('\n')[1]));
+});
+
+test.serial('what users wrote stays the text of a label', async (t) => {
+  for (const error of ['A"}\\n{#é:1\r\nredis_up:0 and more', `${'L'.repeat(31)} is too long for a code`]) {
+    await t.throwsAsync(ask(port, 'EVAL', 'return {err = ARGV[1]}', '0', error));
+  }
+  const { values } = await scrape();
+  const errors = [...values.keys()].filter((series) => series.startsWith('redis_errors_total'));
+  t.true(
+    errors.some((series) => /^redis_errors_total\{err="A\\"\}\\\\n\{_.+_1"\}$/.test(series)),
+    errors.join(),
+  );
+  t.false(errors.some((series) => series.includes('LLL')));
+});
+
+test.serial('promtool objects only to names that redis_exporter has chosen', async (t) => {
+  const { code, output, errorOutput } = await runProgram('promtool', ['check', 'metrics'], await scrapeText());
+  const remarks = `${output}${errorOutput}`.split('\n').filter((line) => line !== '');
+  // 3: it could read everything.
+  t.is(code, 3, errorOutput);
+  t.deepEqual(
+    remarks.filter((line) => !/^redis_\w+ .*(?:"_total" suffix|abbreviated units)/.test(line)),
+    [],
+  );
+});
+
+test.serial('a user who may only run INFO gets all metrics of our own; who may not gets the error', async (t) => {
+  await ask(port, 'ACL', 'SETUSER', 'watcher', 'on', '>secret', '+info');
+  await ask(port, 'ACL', 'SETUSER', 'stranger', 'on', '>secret');
+  const all = [...(await scrape()).types.keys()];
+  const { types } = await scrape({ user: 'watcher', password: 'secret' });
+  const lacking = all.filter((name) => !types.has(name));
+  t.true(lacking.includes('redis_slowlog_length'));
+  t.deepEqual(
+    lacking.filter((name) => !/^redis_(?:cluster_|slowlog_|last_slow_|latency_spike_|commands_latencies_)/.test(name)),
+    [],
+  );
+  await t.throwsAsync(scrape({ user: 'stranger', password: 'secret' }), { message: /^NOPERM/ });
+});
+
+test.serial('a read of siblings is counted', async (t) => {
+  await ask(port, 'SET', 'cart:1', 'milk');
+  await ask(port, 'SET', 'cart:1', 'eggs');
+  await ask(port, 'GET', 'cart:1');
+  t.is((await scrape()).values.get('cartwheel_reads_total{versions="2"}'), 1);
+});
+
+test.serial('a dead node shows as unreachable, with hints that wait for it and go when it is back', async (t) => {
+  const dead = cluster.node(2);
+  const id = await infoField(dead.port, 'dynamo', 'node_id');
+  const reachable = `cartwheel_peer_reachable{peer="127.0.0.1:${dead.port}",peer_id="${id}"}`;
+  await until(reachable, (value) => value === 1);
+  await dead.kill();
+  await until(reachable, (value) => value === 0);
+  await ask(port, 'SET', 'missed', 'value');
+  await until('cartwheel_hints_pending', (hints) => hints > 0);
+  const { values } = await scrape();
+  t.deepEqual([values.get('cartwheel_nodes_reachable'), values.get('cartwheel_slots_without_quorum')], [2, 0]);
+  await cluster.revive(2);
+  await until('cartwheel_hints_pending', (hints) => hints === 0);
+  await until('cartwheel_hints_delivered_total', (hints) => hints > 0);
+});

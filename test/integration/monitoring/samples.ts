@@ -1,0 +1,30 @@
+/** Reads the text format of Prometheus. */
+import assert from 'node:assert';
+
+export interface Scraped {
+  /** By name and labels as they are written, such as `redis_db_keys{db="db0"}`, with the labels in the order of their names. */
+  readonly values: ReadonlyMap<string, number>;
+  readonly types: ReadonlyMap<string, string>;
+}
+
+/** Throws if a line is no sample, or if a sample is there twice. */
+export function readSamples(text: string): Scraped {
+  const values = new Map<string, number>();
+  const types = new Map<string, string>();
+  for (const line of text.split('\n')) {
+    const [, typed, type] = /^# TYPE (\w+) (\w+)$/.exec(line) ?? [];
+    if (typed !== undefined && type !== undefined) types.set(typed, type);
+    if (line === '' || line.startsWith('#')) continue;
+    const [, name, labels = '', value] = /^(\w+)(?:\{(.*)\})? (\S+)$/s.exec(line) ?? [];
+    assert(name !== undefined, `no sample: ${line}`);
+    const pairs = [...labels.matchAll(/\w+="(?:[^"\\]|\\.)*"/g)].map(([pair]) => pair).sort();
+    const series = pairs.length === 0 ? name : `${name}{${pairs.join(',')}}`;
+    assert(!values.has(series), `twice: ${series}`);
+    values.set(series, Number(value));
+  }
+  return { values, types };
+}
+
+export function nameOf(series: string): string {
+  return series.replace(/\{.*/s, '');
+}
