@@ -1,10 +1,11 @@
 /** The checks beside the tests: types, lint and format, dead code. `npm run check` runs them all. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { ROOT, runHere } from './setup.mjs';
+import { PAGE, ROOT, runHere } from './setup.mjs';
 
 const CHECKS = [
   { name: 'types', tool: 'typescript/bin/tsc', args: ['--noEmit', '--incremental', 'false'] },
+  { name: 'types of the page', tool: 'typescript/bin/tsc', args: ['--project', PAGE] },
   { name: 'lint and format', tool: '@biomejs/biome/bin/biome', args: ['check', '--error-on-warnings'] },
   { name: 'dead code', tool: 'knip/bin/knip.js', args: [] },
 ];

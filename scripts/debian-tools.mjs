@@ -1,6 +1,6 @@
 /**
  * The programs from Debian's packages that the tests and the benchmark use: Redis's own, openssl, which makes certificates, and jq, which
- * examples in the manual use. The tests of metrics need Prometheus, and redis_exporter to compare with.
+ * examples in the manual use. The tests of metrics need Prometheus, and redis_exporter to compare with; those of the console need Chromium.
  */
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
@@ -17,6 +17,7 @@ const PACKAGE_OF_PROGRAM = {
 
 /** What only the tests need. */
 const PACKAGE_OF_TEST_PROGRAM = {
+  chromium: 'chromium',
   prometheus: 'prometheus',
   promtool: 'prometheus',
   'prometheus-redis-exporter': 'prometheus-redis-exporter',

@@ -3,9 +3,15 @@
 import { relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { HELP, orUsage } from './processes/command-line.js';
-import { joiningNode, localNodes, type NodePorts, PEER_PORT_OFFSET } from './processes/local-nodes.js';
+import {
+  CONSOLE_PORT_OFFSET,
+  joiningNode,
+  localNodes,
+  type NodePorts,
+  PEER_PORT_OFFSET,
+} from './processes/local-nodes.js';
 import { endText, type NodeProcess, type ProcessEnd } from './processes/node-process.js';
-import { portFault } from './processes/ports.js';
+import { freePorts, portFault } from './processes/ports.js';
 
 const READY_MS = 120_000;
 const STOP_MS = 30_000;
@@ -15,11 +21,9 @@ const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 const USAGE = `Usage: npm start -- [--nodes N] [--base-port P] [--dir D] [--durability buffer|log|fsync-one|fsync]
   --nodes N        how many nodes (3)
-  --base-port P    the first node's port for clients; the others follow, peer ports lie 10000 above (7001)
+  --base-port P    the first node's port for clients; the others follow. Consoles lie 1000 above, peer ports 10000 (7001)
   --dir D          folder for data, logs and the cluster's secret (./data)
   --durability X   as the option of the same name of every node (log)`;
-
-/** In place of what is wrong with a command line: it asks for the usage. */
 
 interface Wishes {
   readonly ports: readonly NodePorts[];
@@ -43,6 +47,13 @@ function readWishes(argv: readonly string[]): Wishes | string {
 
 function portsFrom(port: number): NodePorts {
   return { port, peerPort: port + PEER_PORT_OFFSET };
+}
+
+/** A console is no reason not to start: where its port is in use, it gets another. */
+async function withConsole(ports: NodePorts): Promise<NodePorts> {
+  const usual = ports.port + CONSOLE_PORT_OFFSET;
+  const [consolePort] = (await portFault(usual)) === undefined ? [usual] : await freePorts(1);
+  return { ...ports, consolePort };
 }
 
 function parse(argv: readonly string[]) {
@@ -139,7 +150,12 @@ function endedWell(end: ProcessEnd | undefined): boolean {
   return end === undefined || end.code === 0 || end.signal === 'SIGTERM';
 }
 
-function welcome(nodes: readonly NodeProcess[], folder: string, joining: string): string {
+function welcome(
+  nodes: readonly NodeProcess[],
+  folder: string,
+  consolePort: number | undefined,
+  joining: string,
+): string {
   const below = relative('.', folder) || '.';
   const shown = below.startsWith('..') ? resolve(folder) : below;
   const [first] = nodes;
@@ -148,6 +164,7 @@ function welcome(nodes: readonly NodeProcess[], folder: string, joining: string)
   return `${nodes.length === 1 ? 'One node is' : `${nodes.length} nodes are`} ready:
 ${rows.join('\n')}
 
+  http://127.0.0.1:${consolePort}                  the console, in a browser
   redis-cli -p ${first?.port}                      any node takes any command
   redis-benchmark -p ${first?.port} -t set,get -r 100000
   new Redis(${first?.port})                        ioredis, one node
@@ -162,9 +179,9 @@ Data are under ${shown}. Ctrl-C stops the cluster.`;
 }
 
 /** What a person types in this folder to add a node behind the others. */
-function joiningCommand({ folder, ports, nodeArgs }: Wishes): string {
+async function joiningCommand({ folder, ports, nodeArgs }: Wishes): Promise<string> {
   const last = Math.max(...ports.map(({ port }) => port));
-  return joiningNode(folder, portsFrom(last + 1), ports, nodeArgs).commandLine(process.cwd());
+  return joiningNode(folder, await withConsole(portsFrom(last + 1)), ports, nodeArgs).commandLine(process.cwd());
 }
 
 /** From here on Linux takes ports for outgoing connections (`ip_local_port_range`). */
@@ -186,13 +203,14 @@ async function main(): Promise<void> {
       return;
     }
   }
-  const nodes = localNodes(wishes.folder, wishes.ports, wishes.nodeArgs);
+  const ports = await Promise.all(wishes.ports.map(withConsole));
+  const nodes = localNodes(wishes.folder, ports, wishes.nodeArgs);
   const keeper = new Keeper(nodes);
   for (const signal of STOP_SIGNALS) process.on(signal, () => void keeper.stop());
   console.log(`Starting ${nodes.length === 1 ? 'a node' : `${nodes.length} nodes`} …`);
   try {
     await keeper.start();
-    console.log(welcome(nodes, wishes.folder, joiningCommand(wishes)));
+    console.log(welcome(nodes, wishes.folder, ports[0]?.consolePort, await joiningCommand(wishes)));
   } catch (error) {
     if (keeper.isStopping) return;
     console.error(error instanceof Error ? error.message : error);

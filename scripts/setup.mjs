@@ -33,6 +33,8 @@ const BUNDLED_PAKO = join(ROOT, 'scripts', 'bundled-pako.mjs');
 const BUNDLED_HISTOGRAM = join(ROOT, 'scripts', 'bundled-histogram.mjs');
 /** Settings of the compiler for the program without its tests. */
 const PROGRAM_ONLY = join(ROOT, 'scripts', 'program.tsconfig.json');
+/** The console's page. It runs in browsers, so the compiler has other settings for it, and only checks it. */
+export const PAGE = join(ROOT, 'server', 'console', 'page');
 /** Where npm has the libraries of RocksDB, one a system. */
 const LIBRARIES = '@harperfast';
 const COMPILER = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc');
@@ -162,6 +164,7 @@ function compile(args) {
   // The compiler writes what it can in any case, and tests of the rest run on that.
   writeLuaModules(join(ROOT, 'server'));
   writeLuaInterpreter();
+  writePage();
   if (existsSync(MAIN)) bundle();
   if (!compiles) throw new SetupError('The sources do not compile, see above.');
 }
@@ -184,6 +187,26 @@ function writeLuaInterpreter() {
   const folder = join(DIST, 'server', 'scripting');
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'liblua.wasm.js'), `export default Buffer.from('${bytes}', 'base64');\n`);
+}
+
+/** The files of the console's page, in a module that exports them by their names. */
+function writePage() {
+  const { outputFiles } = require('esbuild').buildSync({
+    entryPoints: [join(PAGE, 'main.tsx'), join(PAGE, 'style.css')],
+    outdir: PAGE,
+    bundle: true,
+    minify: true,
+    target: 'es2022',
+    logLevel: 'warning',
+    write: false,
+  });
+  const files = [
+    ...outputFiles.map(({ path, text }) => [relative(PAGE, path), text]),
+    ...['index.html', 'icon.svg'].map((name) => [name, readFileSync(join(PAGE, name), 'utf8')]),
+  ];
+  const module = `export default ${JSON.stringify(Object.fromEntries(files))};\n`;
+  mkdirSync(join(DIST, 'server', 'console'), { recursive: true });
+  writeFileSync(join(DIST, 'server', 'console', 'files.built.js'), module);
 }
 
 /**

@@ -2,7 +2,7 @@
  * HOT PATH. Writes to TCP sockets without Node's streams. The bookkeeping of a stream costs more for each write than
  * making a short reply. It is not needed by a writer that waits until the kernel has taken the bytes.
  */
-import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { getSystemErrorName } from 'node:util';
 
 /** What the handle below a socket keeps of a write that it can't finish at once. */
@@ -22,7 +22,7 @@ interface Handle {
   writeBuffer(request: WriteRequest | null, bytes: Uint8Array): number | WriteRequest;
 }
 
-type SocketWithHandle = Socket & { readonly _handle?: Handle | null };
+type SocketWithHandle = Duplex & { readonly connecting?: boolean; readonly _handle?: Handle | null };
 
 /**
  * What a handle wants with a write: a new request, or null. Node says it nowhere in public: it is seen in the first write of a stream.
@@ -37,7 +37,7 @@ export class DirectWriter {
   readonly #socket: SocketWithHandle;
   readonly #isPlain: boolean;
 
-  constructor(socket: Socket) {
+  constructor(socket: Duplex) {
     this.#socket = socket;
     this.#isPlain = isPlain((socket as SocketWithHandle)._handle);
   }

@@ -5,12 +5,15 @@ import { NodeProcess } from './node-process.js';
 
 /** How far a peer port lies above the port for clients when they are not chosen one by one. */
 export const PEER_PORT_OFFSET = 10_000;
+export const CONSOLE_PORT_OFFSET = 1000;
 const SECRET_BYTES = 32;
 
 /** Where one node of a cluster on this machine listens. */
 export interface NodePorts {
   readonly port: number;
   readonly peerPort: number;
+  /** Not given: it serves no console. */
+  readonly consolePort?: number;
 }
 
 /**
@@ -41,11 +44,13 @@ export function joiningNode(
 }
 
 /** The process, not yet started, of a node that has the cluster's secret and knows nobody. */
-export function localNode(folder: string, { port, peerPort }: NodePorts, args: readonly string[]): NodeProcess {
+export function localNode(folder: string, ports: NodePorts, args: readonly string[]): NodeProcess {
+  const { port, peerPort, consolePort } = ports;
   return new NodeProcess({
     port,
     args: [
       ...['--peer-port', `${peerPort}`, '--dir', join(folder, `${port}`)],
+      ...(consolePort === undefined ? [] : ['--console-port', `${consolePort}`]),
       // The secret itself is not on the command line, where every user of the machine could read it.
       ...['--cluster-secret-file', clusterSecretFile(folder), ...args],
     ],

@@ -53,14 +53,14 @@ async function takeAll(ports: readonly number[]): Promise<boolean> {
 }
 
 /**
- * Returns the first of `count` consecutive ports that are free in the sense of `freePorts`, and so is the port `offset`
- * above each of them.
+ * Returns the first of `count` consecutive ports that are free in the sense of `freePorts`, and so are the ports
+ * `offsets` above each of them.
  */
-export async function freePortsInRow(count: number, offset: number): Promise<number> {
+export async function freePortsInRow(count: number, ...offsets: number[]): Promise<number> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    const first = randomInt(PORT_MIN, PORT_END - offset - count);
+    const first = randomInt(PORT_MIN, PORT_END - Math.max(...offsets) - count);
     const row = Array.from({ length: count }, (_, index) => first + index);
-    if (await takeAll(row.flatMap((port) => [port, port + offset]))) return first;
+    if (await takeAll(row.flatMap((port) => [port, ...offsets.map((offset) => port + offset)]))) return first;
   }
   throw new Error(`no ${count} free ports in a row from ${PORT_MIN} to ${PORT_END}`);
 }

@@ -74,6 +74,19 @@ export const OPTION_ROWS = [
     'Version of Redis that `INFO` and `HELLO` name. Some clients use features from some version on only, as the caches of redis-py and Jedis from `7.4.0` on.',
     { mutable: true },
   ),
+  row(
+    'console-port',
+    integer(0, PORT_MAX),
+    0,
+    'Port for [the console](console.md) and for `/metrics`, on the addresses of `bind`; 0: none.',
+  ),
+  row(
+    'console-hosts',
+    listOf('host names', 16, (item) => (/^[\w.-]+$/.test(item) ? undefined : 'expected a host name')),
+    [],
+    'Further names under which the console serves users without a password. IP addresses, `localhost`, `announce-host` and the name of the machine need no entry.',
+    { mutable: true, fallbackSays: 'none' },
+  ),
   ...TLS_OPTION_ROWS,
   row(
     'dir',

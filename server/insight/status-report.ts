@@ -26,6 +26,8 @@ export interface NodeView {
   readonly hints: readonly { readonly node: string; readonly count: number }[];
   readonly commandsPerSecond: number;
   readonly clients: number;
+  /** 0: it serves no console. */
+  readonly consolePort: number;
   /** Since its start: keys that reads and comparisons have repaired. */
   readonly repaired: number;
 }

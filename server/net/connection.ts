@@ -1,5 +1,6 @@
 /** HOT PATH. */
 import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type { Session } from '../../cluster/coordinator/asking/session.js';
 import type { Login } from '../acl/login.js';
@@ -10,6 +11,9 @@ import { endpointText } from './endpoint.js';
 import type { LineContext } from './line-context.js';
 import { ReplyLine, type ReplySlot } from './reply-line.js';
 import { RequestLine } from './request-line.js';
+
+/** A socket, or a stream inside this process that says whom it stands for. */
+export type ClientSocket = Duplex & Pick<Socket, 'remoteAddress' | 'remotePort' | 'localAddress' | 'localPort'>;
 
 /** Answers requests. */
 export interface RequestHandler {
@@ -65,7 +69,7 @@ export class ClientConnection extends ClientState {
 
   constructor(
     readonly id: number,
-    private readonly socket: Socket,
+    private readonly socket: ClientSocket,
     readonly context: ConnectionContext,
     /** The Unix socket through which it came, if it did. */
     readonly path?: string,

@@ -1,5 +1,4 @@
-import { chmodSync, rmSync } from 'node:fs';
-import net from 'node:net';
+import type net from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Clock } from '../../cluster/ports/clock.js';
 import type { Log } from '../../cluster/ports/log.js';
@@ -11,35 +10,17 @@ import { BufferPool } from '../resp/reply-memory.js';
 import { RequestMemory } from '../resp/request-bytes.js';
 import type { TlsDoor } from '../tls/tls-door.js';
 import type { ClientRegistry } from './client-registry.js';
-import type { ConnectionContext, RequestHandler } from './connection.js';
+import type { ClientSocket, ConnectionContext, RequestHandler } from './connection.js';
 import { ClientConnection } from './connection.js';
 import { type ClientLimits, LINGER_US, refusedMax } from './limits.js';
-import { codeOf, ListenError } from './listen-error.js';
+import { type LocalSocket, OpenPorts, type PortOptions } from './open-ports.js';
 import { FlushQueue } from './socket-writer.js';
 
-/**
- * Where to listen, as in redis.conf: `*` and `::*` mean all addresses. A leading `-` means that the address may be
- * missing.
- */
-export interface ListenOptions {
-  readonly bind: readonly string[];
-  /** 0: the system chooses one, the same for all addresses. */
-  readonly port: number;
-  readonly backlog: number;
+export interface ListenOptions extends PortOptions {
   /** Clients come in through it; not given: they come without TLS. */
   readonly door?: TlsDoor;
 }
 
-/** A Unix socket for clients on this machine. */
-export interface LocalSocket {
-  readonly path: string;
-  /** Who may connect, as `chmod` takes it; undefined: as the process creates files. */
-  readonly mode: number | undefined;
-  readonly backlog: number;
-}
-
-/** The errors that a `-` before an address ignores. */
-const MISSING_ADDRESS = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EPROTONOSUPPORT', 'ENOTFOUND']);
 const FULL = '-ERR max number of clients reached\r\n';
 const MS_PER_S = 1000;
 const KEEP_ALIVE_PROBES = 3;
@@ -47,7 +28,7 @@ const US_PER_MS = 1000;
 
 /** Accepts clients and gives each a connection. */
 export class ClientListener {
-  private readonly servers: net.Server[] = [];
+  private readonly ports: OpenPorts;
   private readonly context: ConnectionContext;
   private readonly refused = new Set<net.Socket>();
   private readonly quietLog: QuietLog;
@@ -60,6 +41,7 @@ export class ClientListener {
     handler: RequestHandler,
   ) {
     this.quietLog = new QuietLog(world.clock, world.log);
+    this.ports = new OpenPorts(this.quietLog);
     const share = new TurnShare(world.timers, world.clock);
     this.context = {
       handler,
@@ -86,34 +68,16 @@ export class ClientListener {
    * then listens on none of them.
    */
   async listen(options: ListenOptions): Promise<number> {
-    this.boundPort = options.port;
-    const { door, backlog } = options;
+    const { door } = options;
     if (door !== undefined) this.waitBehind(door);
     const take = door === undefined ? (socket: net.Socket) => this.acceptPlain(socket) : this.throughDoor(door);
-    for (const address of options.bind) {
-      try {
-        await this.bind(address.replace(/^-/, ''), backlog, take);
-      } catch (error) {
-        const code = codeOf(error);
-        if (address.startsWith('-') && MISSING_ADDRESS.has(code)) continue;
-        await this.stopAccepting();
-        throw ListenError.of(error, address, options.port);
-      }
-    }
-    if (this.servers.length === 0) throw new ListenError('cannot listen: none of the bind addresses exists');
+    this.boundPort = await this.ports.listen(options, take);
     return this.boundPort;
   }
 
   /** Listens on a Unix socket, in the place of one that is left of an earlier process. Rejects with `ListenError`. */
-  async listenLocally({ path, mode, backlog }: LocalSocket): Promise<void> {
-    try {
-      rmSync(path, { force: true });
-      await this.open({ path, backlog }, (socket) => this.acceptPlain(socket, path));
-      if (mode !== undefined) chmodSync(path, mode);
-    } catch (error) {
-      await this.stopAccepting();
-      throw ListenError.ofPath(error, path);
-    }
+  listenLocally(local: LocalSocket): Promise<void> {
+    return this.ports.listenLocally(local, (socket) => this.acceptPlain(socket, local.path));
   }
 
   /**
@@ -121,42 +85,17 @@ export class ClientListener {
    * once.
    */
   async close(deadlineMs: number): Promise<void> {
-    const stopped = this.stopAccepting();
+    const stopped = this.ports.close();
     await this.clients.endAll(deadlineMs);
     for (const socket of this.refused) socket.destroy();
     await stopped;
   }
 
   /** Takes a connection that did not come through a port. */
-  adopt(socket: net.Socket): ClientConnection {
+  adopt(socket: ClientSocket): ClientConnection {
     const connection = new ClientConnection(this.clients.nextId(), socket, this.context);
     this.clients.add(connection);
     return connection;
-  }
-
-  private async bind(address: string, backlog: number, take: (socket: net.Socket) => void): Promise<void> {
-    const host = address === '*' ? '0.0.0.0' : address === '::*' ? '::' : address;
-    const bound = await this.open({ host, port: this.boundPort, backlog, ipv6Only: host.includes(':') }, take);
-    if (bound !== null && typeof bound !== 'string') this.boundPort = bound.port;
-  }
-
-  private async open(
-    where: net.ListenOptions,
-    take: (socket: net.Socket) => void,
-  ): Promise<ReturnType<net.Server['address']>> {
-    // Half open: a client may shut down its sending side and still wait for its last replies.
-    const server = net.createServer({ allowHalfOpen: true, noDelay: true }, take);
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject);
-      server.listen(where, resolve);
-    });
-    server.removeAllListeners('error');
-    // If the process has no file descriptor left, each attempt ends here.
-    server.on('error', ({ message }) =>
-      this.quietLog.warn(message, { reason: message }, 'A client could not be accepted'),
-    );
-    this.servers.push(server);
-    return server.address();
   }
 
   /** As in Redis, a client beyond the limit does not even get a TLS handshake. */
@@ -234,10 +173,5 @@ export class ClientListener {
     });
     socket.resume();
     socket.end(fault);
-  }
-
-  private async stopAccepting(): Promise<void> {
-    const servers = this.servers.splice(0);
-    await Promise.all(servers.map((server) => new Promise<void>((resolve) => server.close(() => resolve()))));
   }
 }

@@ -1,5 +1,5 @@
 /** HOT PATH: each command has a reply here. It goes from its slot to the line, and from there to the socket. */
-import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import type { Command } from '../catalogue/command-table.js';
 import { SHARED_BYTES_MIN } from '../resp/limits.js';
 import { ReplyBuffer, type RespVersion } from '../resp/reply-buffer.js';
@@ -175,7 +175,7 @@ export class ReplyLine {
   /** Only for clients that have subscribed to something. */
   #pushed: PushedMessages | undefined;
 
-  constructor(client: AnsweredClient, socket: Socket, context: LineContext) {
+  constructor(client: AnsweredClient, socket: Duplex, context: LineContext) {
     this.#client = client;
     this.#context = context;
     this.#writer = new SocketWriter(socket, context.clock, () => this.#sent());

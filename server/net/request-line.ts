@@ -1,5 +1,5 @@
 /** HOT PATH: each request passes here. */
-import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import type { TurnGuest } from '../admission/turn-share.js';
 import { ownCopy } from '../resp/request-bytes.js';
 import { RequestReader } from '../resp/request-reader.js';
@@ -40,7 +40,7 @@ interface RequestingClient extends ClientState {
  */
 export class RequestLine implements TurnGuest {
   readonly #connection: RequestingClient;
-  readonly #socket: Socket;
+  readonly #socket: Duplex;
   readonly #context: LineContext;
   readonly #reader: RequestReader;
   /** Whether no request is passed on until `resume`. */
@@ -64,7 +64,7 @@ export class RequestLine implements TurnGuest {
   /** Bytes that arrived in consecutive full reads. */
   #bytesAtOnce = 0;
 
-  constructor(connection: RequestingClient, socket: Socket, context: LineContext) {
+  constructor(connection: RequestingClient, socket: Duplex, context: LineContext) {
     this.#connection = connection;
     this.#socket = socket;
     this.#context = context;

@@ -1,5 +1,5 @@
 /** HOT PATH. */
-import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import type { Clock } from '../../cluster/ports/clock.js';
 import type { Timers } from '../../cluster/ports/timers.js';
 import { DirectWriter } from '../../cluster/wire/direct-writes.js';
@@ -22,7 +22,7 @@ export class SocketWriter {
 
   /** @param onSent called when the kernel has taken all of a lot that `write` could not send at once. */
   constructor(
-    private readonly socket: Socket,
+    private readonly socket: Duplex,
     private readonly clock: Clock,
     private readonly onSent: () => void,
   ) {

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { type Config, standsAlone } from '../config/config.js';
 import { ConfigError } from '../config/config-lines.js';
+import { SOCKETS_MAX } from '../console/limits.js';
 import { refusedMax } from '../net/limits.js';
 
 /** For the process itself, its logs, the journal, and what is open for a moment. */
@@ -22,7 +23,8 @@ export interface FileShares {
 export function fileShares(config: Config, openMax = openFilesMax()): FileShares {
   const storeFiles = Math.min(STORE_MAX, Math.floor(openMax / 4));
   const links = standsAlone(config) ? 0 : Math.min(LINKS_MAX, Math.floor(openMax / 8));
-  const left = openMax - OWN - storeFiles - links;
+  const browsers = config.consolePort === 0 ? 0 : SOCKETS_MAX;
+  const left = openMax - OWN - storeFiles - links - browsers;
   const clientsMax = left - refusedMax(left);
   if (clientsMax > 0) return { openMax, storeFiles, clientsMax };
   throw new ConfigError(

@@ -18,7 +18,8 @@ import { Dispatcher } from '../dispatch.js';
 import { FaultInjection } from '../faults/fault-injection.js';
 import { FollowerProcess } from '../follow/follower-process.js';
 import { ClientRegistry } from '../net/client-registry.js';
-import { ClientListener, type LocalSocket } from '../net/listener.js';
+import { ClientListener } from '../net/listener.js';
+import type { LocalSocket } from '../net/open-ports.js';
 import { LatencyBook } from '../observe/latency-book.js';
 import { LatencySpikes } from '../observe/latency-spikes.js';
 import { Statistics } from '../observe/statistics.js';
@@ -97,15 +98,18 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   // Nobody is to log in here who was deleted while this node was away.
   await node.usersHeard();
   const port = await listenForClients(listener, config, security);
+  const page = config.consolePort === 0 ? undefined : await openConsole(server, listener);
   const chosen = config.clientPort === 0 ? { port } : {};
   node.replica.start();
   const secure = config.tlsPort === 0 ? {} : { tlsPort: config.tlsPort };
-  log.info({ ...chosen, ...secure, node: node.membership.self.id }, 'ready to accept connections');
+  const shown = page === undefined ? {} : { consolePort: config.consolePort };
+  log.info({ ...chosen, ...secure, ...shown, node: node.membership.self.id }, 'ready to accept connections');
   const follower = new FollowerProcess(server, (socket) => access.trust(listener.adopt(socket).login));
   let stopping: Promise<void> | undefined;
   const stop = async (): Promise<void> => {
     log.info({}, 'stopping');
     follower.stop();
+    await page?.close();
     await listener.close(CLIENT_GRACE_MS);
     security.close();
     server.close();
@@ -125,6 +129,12 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
       return stopping;
     },
   };
+}
+
+/** A node without a console does not even load it. */
+async function openConsole(server: Server, listener: ClientListener): Promise<{ close(): Promise<void> }> {
+  const { ConsoleServer } = await import('../console/console-server.js');
+  return ConsoleServer.open(server, (socket) => listener.adopt(socket));
 }
 
 /** As in Redis, `maxclients` is what the limit for open files allows. */

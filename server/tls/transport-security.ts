@@ -23,6 +23,8 @@ const UPDATE_REFUSED = 'Unable to update TLS configuration. Check server logs.';
 export class TransportSecurity {
   /** Handshakes with clients. */
   readonly clients: TlsDoor;
+  /** Handshakes with browsers, by the same rules. */
+  readonly console: TlsDoor;
   /** Handshakes with nodes that dial this one. */
   readonly peers: TlsDoor;
   reloads = 0;
@@ -45,6 +47,7 @@ export class TransportSecurity {
     this.#world = world;
     this.#settings = settings;
     this.clients = new TlsDoor(world.timers, CLIENT_DOOR);
+    this.console = new TlsDoor(world.timers, CLIENT_DOOR);
     this.peers = new TlsDoor(world.timers, PEER_DOOR);
     this.#expiry = new ExpiryWatch(world.clock, world.log);
     this.#setup = readSetup(settings.config);
@@ -107,6 +110,7 @@ export class TransportSecurity {
   close(): void {
     for (const timer of this.#timers) timer.stop();
     this.clients.close();
+    this.console.close();
     this.peers.close();
   }
 
@@ -159,6 +163,7 @@ export class TransportSecurity {
 
   #open(setup: TlsSetup): void {
     this.clients.use(setup.clients);
+    this.console.use(setup.clients);
     this.peers.use(setup.peers);
     this.#expiry.look(this.#certificates());
   }

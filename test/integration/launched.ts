@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { ExecutionContext } from 'ava';
-import { PEER_PORT_OFFSET } from '../../scripts/processes/local-nodes.js';
+import { CONSOLE_PORT_OFFSET, PEER_PORT_OFFSET } from '../../scripts/processes/local-nodes.js';
 import { freePortsInRow } from '../../scripts/processes/ports.js';
 
 const LOCAL_CLUSTER = fileURLToPath(new URL('../../scripts/local-cluster.js', import.meta.url));
@@ -55,5 +55,5 @@ function launched(
 
 /** A first port that has free ports behind it, for clients and for peers. */
 export function basePort(): Promise<number> {
-  return freePortsInRow(PORTS, PEER_PORT_OFFSET);
+  return freePortsInRow(PORTS, PEER_PORT_OFFSET, CONSOLE_PORT_OFFSET);
 }

@@ -61,13 +61,14 @@ function answerOf({ info, transfers, users }: Told): NodeAnswer {
   return { info: readInfo(info), transfers, users: users === null ? undefined : new Map(users) };
 }
 
-function viewOf({ node, statistics, clients }: Server): NodeView {
+function viewOf({ node, statistics, clients, config }: Server): NodeView {
   const { counters } = node;
   return {
     unreached: [...node.peers.values()].filter((peer) => !peer.reachable()).map(({ id }) => id),
     hints: node.hints.byTarget().flatMap(({ target, count }) => (count > 0 ? { node: target, count } : [])),
     commandsPerSecond: statistics.opsPerSecond,
     clients: clients.count,
+    consolePort: config.consolePort,
     repaired: counters.read_repairs + counters.exchange_keys_pushed + counters.exchange_keys_pulled,
   };
 }

@@ -1,0 +1,75 @@
+/** The elements of a collection, a page at a time. */
+import type { NodeReply } from '../dump-files/node-client.js';
+import type { ElementPage } from './api-fields.js';
+import type { InsideClient } from './inside-client.js';
+import { PAGE_SIZE } from './limits.js';
+import { Refusal } from './refusal.js';
+import { bytesOf, excerptOf, listOf, pairsOf, textOf } from './replies.js';
+
+interface Page {
+  readonly rows: readonly (readonly NodeReply[])[];
+  readonly cursor: string;
+}
+
+type Read = (client: InsideClient, key: Buffer, cursor: string) => Promise<Page>;
+
+interface TypeRow {
+  /** The command that counts its elements. */
+  readonly length: string;
+  readonly columns: readonly string[];
+  readonly read: Read;
+}
+
+const TYPES = new Map<string, TypeRow>([
+  ['hash', { length: 'HLEN', columns: ['field', 'value'], read: byScan('HSCAN', pairsOf) }],
+  ['set', { length: 'SCARD', columns: ['member'], read: byScan('SSCAN', singles) }],
+  ['list', { length: 'LLEN', columns: ['index', 'element'], read: byRank('LRANGE', singles) }],
+  ['zset', { length: 'ZCARD', columns: ['rank', 'member', 'score'], read: byRank('ZRANGE', pairsOf, 'WITHSCORES') }],
+  ['stream', { length: 'XLEN', columns: ['id', 'field', 'value'], read: entries }],
+]);
+
+/** Null for a type that has no elements. */
+export async function lengthOf(client: InsideClient, key: Buffer, type: string): Promise<number | null> {
+  const row = TYPES.get(type);
+  return row === undefined ? null : Number(await client.ask(row.length, key));
+}
+
+export async function elementPage(client: InsideClient, key: Buffer, type: string, from: string): Promise<ElementPage> {
+  const row = TYPES.get(type);
+  if (row === undefined) throw new Refusal(400, 'A key of this type has no elements.');
+  const { rows, cursor } = await row.read(client, key, from);
+  return { columns: row.columns, rows: rows.map((cells) => cells.map((cell) => excerptOf(cell))), cursor };
+}
+
+function singles(reply: NodeReply | undefined): NodeReply[][] {
+  return listOf(reply).map((element) => [element]);
+}
+
+function byScan(command: string, rowsOf: typeof singles): Read {
+  return async (client, key, cursor) => {
+    const [next, elements] = listOf(await client.ask(command, key, cursor || '0', 'COUNT', String(PAGE_SIZE)));
+    return { rows: rowsOf(elements), cursor: textOf(next) === '0' ? '' : textOf(next) };
+  };
+}
+
+/** Asks for one element more than it shows, to know whether a page follows. */
+function byRank(command: string, rowsOf: typeof singles, ...options: string[]): Read {
+  return async (client, key, cursor) => {
+    const first = Number(cursor);
+    const rows = rowsOf(await client.ask(command, key, String(first), String(first + PAGE_SIZE), ...options));
+    return {
+      rows: rows.slice(0, PAGE_SIZE).map((cells, at) => [first + at, ...cells]),
+      cursor: rows.length > PAGE_SIZE ? String(first + PAGE_SIZE) : '',
+    };
+  };
+}
+
+/** The newest first, with a row for each field. */
+async function entries(client: InsideClient, key: Buffer, cursor: string): Promise<Page> {
+  const read = listOf(await client.ask('XREVRANGE', key, cursor || '+', '-', 'COUNT', String(PAGE_SIZE + 1)));
+  const rows = read
+    .slice(0, PAGE_SIZE)
+    .map(listOf)
+    .flatMap(([id, fields]) => pairsOf(fields).map((pair, at) => [at === 0 ? bytesOf(id) : null, ...pair]));
+  return { rows, cursor: textOf(listOf(read[PAGE_SIZE])[0]) };
+}

@@ -1,0 +1,128 @@
+/**
+ * The ring. From outside to inside: partitions that move or lack a copy; each partition in the colour of its node; the shares of the nodes;
+ * their zones; transfers and broken links between them.
+ */
+import { useState } from 'preact/hooks';
+import type { StatusReport } from '../../insight/status-report.js';
+import type { NodeStatus } from '../../status/status-fields.js';
+import { arcPath, partitionsPath, pointAt, type Span, shareSpans } from '../ring-shape.js';
+import { addressOf, colourOf, shortNameOf } from './nodes.js';
+import { countOf } from './parts.js';
+
+const RADIUS = { state: 195, partitions: 178, shares: 144, zones: 119, zoneNames: 108, links: 122 };
+const CHAR_WIDTH = 7.5;
+const NOWHERE: Span = { from: 0, to: 0 };
+
+export function Ring({ status }: { status: StatusReport }) {
+  const { nodes, ring, partitions } = status;
+  const [pointed, point] = useState<string>();
+  const spans = shareSpans(nodes);
+  const spanOf = (id: string): Span => spans.get(id) ?? NOWHERE;
+  const owned = nodes.map((): number[] => []);
+  for (const [partition, owner] of ring.owners.entries()) owned[owner]?.push(partition);
+  const chosen = nodes.find(({ id }) => id === pointed);
+  const up = nodes.filter(({ reachable }) => reachable).length;
+  const headline = up === nodes.length ? countOf(up, 'node') : `${up} of ${nodes.length} up`;
+  return (
+    <figure class="ring">
+      <svg viewBox="-200 -200 400 400" role="img" aria-label={`The ring: ${headline}`}>
+        <path class="short" d={partitionsPath(ring.short, partitions, RADIUS.state)} />
+        <path class="moving" d={partitionsPath(ring.moving, partitions, RADIUS.state)} />
+        <Zones nodes={nodes} spanOf={spanOf} />
+        <Links status={status} spanOf={spanOf} />
+        {nodes.map((node, index) => (
+          <g
+            key={node.id}
+            class={`owner ${node.reachable ? node.state : 'down'} ${chosen && chosen !== node ? 'dim' : ''}`}
+            style={{ color: colourOf(node.id) }}
+            onPointerEnter={() => point(node.id)}
+            onPointerLeave={({ pointerType }) => pointerType === 'mouse' && point(undefined)}
+          >
+            <path class="partitions" d={partitionsPath(owned[index] ?? [], partitions, RADIUS.partitions)} />
+            <Share span={spanOf(node.id)} gap={nodes.length === 1 ? 0 : Math.min(0.005, 0.12 / nodes.length)} />
+            <Along span={spanOf(node.id)} radius={RADIUS.shares} text={shortNameOf(node, nodes)} />
+          </g>
+        ))}
+        <text class={chosen ? 'centre small' : 'centre'} y="-8">
+          {chosen ? addressOf(chosen) : headline}
+        </text>
+        <text class="below" y="16">
+          {chosen
+            ? `${(chosen.share * 100).toFixed(1)} %, ${chosen.reachable ? `holds ${chosen.held}` : 'down'}`
+            : countOf(partitions, 'partition')}
+        </text>
+      </svg>
+      <figcaption>
+        <span>Outside each partition, inside each node's share.</span>
+        {ring.moving.length > 0 && <span class="legend moving">{ring.moving.length} move</span>}
+        {ring.short.length > 0 && <span class="legend short">{ring.short.length} lack a copy</span>}
+      </figcaption>
+    </figure>
+  );
+}
+
+/** A dash of a circle, because browsers let its length glide. */
+function Share({ span: { from, to }, gap }: { span: Span; gap: number }) {
+  const round = 2 * Math.PI * RADIUS.shares;
+  const length = (to - from - gap) * round;
+  const style = { strokeDasharray: `${length} ${round - length}`, strokeDashoffset: `${-(from + gap / 2) * round}px` };
+  return <circle class="share" r={RADIUS.shares} transform="rotate(-90)" style={style} />;
+}
+
+/** A text in the middle of a span, never upside down. Nothing if it does not fit. */
+function Along({ span: { from, to }, radius, text }: { span: Span; radius: number; text: string }) {
+  if (text.length * CHAR_WIDTH > Math.min(to - from, 0.13) * 2 * Math.PI * radius) return null;
+  const middle = (from + to) / 2;
+  const turn = middle * 360 + (middle > 0.25 && middle < 0.75 ? 180 : 0);
+  return <text transform={`translate(${pointAt(middle, radius)}) rotate(${turn})`}>{text}</text>;
+}
+
+function Zones({ nodes, spanOf }: { nodes: readonly NodeStatus[]; spanOf: (id: string) => Span }) {
+  const zones = [...new Set(nodes.map(({ zone }) => zone))].filter((zone) => zone !== '');
+  return (
+    <g class="zones">
+      {zones.map((zone) => {
+        const spans = nodes.filter((node) => node.zone === zone).map(({ id }) => spanOf(id));
+        const span = {
+          from: Math.min(...spans.map(({ from }) => from)) + 0.005,
+          to: Math.max(...spans.map(({ to }) => to)) - 0.005,
+        };
+        return (
+          <>
+            <path d={arcPath(span, RADIUS.zones)} />
+            <Along span={span} radius={RADIUS.zoneNames} text={zone} />
+          </>
+        );
+      })}
+    </g>
+  );
+}
+
+function Links({
+  status: { nodes, transfers, views },
+  spanOf,
+}: {
+  status: StatusReport;
+  spanOf: (id: string) => Span;
+}) {
+  const endOf = (id: string) => pointAt((spanOf(id).from + spanOf(id).to) / 2, RADIUS.links);
+  const curve = (from: string, to: string): string => {
+    const [[x1, y1], [x2, y2]] = [endOf(from), endOf(to)];
+    return `M${x1},${y1}Q${(x1 + x2) / 3},${(y1 + y2) / 3} ${x2},${y2}`;
+  };
+  // A node that is down is red already.
+  const up = new Set(nodes.filter(({ reachable }) => reachable).map(({ id }) => id));
+  const broken = Object.entries(views).flatMap(([id, { unreached }]) =>
+    unreached.filter((other) => up.has(other)).map((other) => (id < other ? curve(id, other) : curve(other, id))),
+  );
+  return (
+    <>
+      <path class="broken" d={[...new Set(broken)].join('')} />
+      {transfers
+        .filter(({ partitionsDone, partitions }) => partitionsDone < partitions)
+        .map(({ from, to }) => (
+          <path key={from + to} class="transfer" d={curve(from, to)} style={{ color: colourOf(from) }} />
+        ))}
+    </>
+  );
+}

@@ -1,0 +1,81 @@
+/** The values of a string side by side, and a box in which somebody makes one of them. */
+import { useState } from 'preact/hooks';
+import type { NamedKey } from '../../insight/report-fields.js';
+import { bytesText } from '../../status/amounts.js';
+import type { KeyView, Sibling } from '../api-fields.js';
+import { bytesOfText, escaped, plainText, unescaped } from '../readable.js';
+import { ask } from './ask.js';
+import { Quiet, timeText } from './parts.js';
+
+export function letterOf(sibling: number): string {
+  return sibling < 26 ? String.fromCharCode(65 + sibling) : String(sibling + 1);
+}
+
+export function Siblings({ named, view, written }: { named: NamedKey; view: KeyView; written: () => void }) {
+  const { siblings, token, copies } = view;
+  // One way for all, so that pieces of each can be put together.
+  const hasEscapes = siblings.some(({ bytes }) => plainText(bytes) === undefined);
+  const textOf = ({ bytes }: Sibling): string => (hasEscapes ? escaped(bytes) : (plainText(bytes) ?? ''));
+  const [merged, setMerged] = useState(siblings[0] === undefined ? '' : textOf(siblings[0]));
+  const [state, setState] = useState<{ readonly isWriting?: boolean; readonly fault?: string }>({});
+  const value = (sibling: Sibling) => (
+    <>
+      <pre class="written">{textOf(sibling)}</pre>
+      {sibling.bytes.length < sibling.length && <Quiet>The first {bytesText(sibling.bytes.length)} of it.</Quiet>}
+    </>
+  );
+  if (siblings.length < 2) return <>{siblings.map(value)}</>;
+  const versions = typeof copies === 'string' ? [] : copies.replicas.flatMap((replica) => replica.versions);
+  const write = (context: string): void => {
+    setState({ isWriting: true });
+    ask('merge', { ...named, token: context, value: hasEscapes ? unescaped(merged) : bytesOfText(merged) }).then(
+      written,
+      (error: Error) => setState({ fault: error.message }),
+    );
+  };
+  return (
+    <>
+      <p>
+        <b>{siblings.length} siblings.</b> Clients wrote them without knowing of each other.
+      </p>
+      <div class="siblings">
+        {siblings.map((sibling, at) => (
+          <div>
+            <header>
+              <span class="tag busy">{letterOf(at)}</span>
+              <span class="quiet">
+                {versions.flatMap(({ sha256, written }) => (sha256 === sibling.sha256 ? timeText(written) : []))[0]}
+              </span>
+              {token !== null && (
+                <button type="button" onClick={() => setMerged(textOf(sibling))}>
+                  Begin with {letterOf(at)}
+                </button>
+              )}
+            </header>
+            {value(sibling)}
+          </div>
+        ))}
+      </div>
+      {token === null ? (
+        <Quiet>They can't be merged here: your user may not write this key, or they are too long to be shown.</Quiet>
+      ) : (
+        <div class="merge">
+          <label>
+            Merged value{hasEscapes && ', with escapes such as \\x00, \\n and \\\\'}
+            <textarea
+              rows={5}
+              spellcheck={false}
+              value={merged}
+              onInput={({ currentTarget }) => setMerged(currentTarget.value)}
+            />
+          </label>
+          {state.fault && <p class="fault">{state.fault}</p>}
+          <button type="button" class="main" disabled={state.isWriting} onClick={() => write(token)}>
+            Replace these {siblings.length}
+          </button>
+          <span class="quiet">A value that was written since you have read them stays.</span>
+        </div>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,76 @@
+/** Is all well? And if not, what to do. */
+import type { ComponentChildren } from 'preact';
+import type { StatusReport } from '../../insight/status-report.js';
+import { countText } from '../../status/amounts.js';
+import type { Asked } from './ask.js';
+import { addressOf } from './nodes.js';
+import { countOf, timeText } from './parts.js';
+
+const FAULTS_SHOWN = 3;
+
+export function Verdict({ status: { answer, fault } }: { status: Asked<StatusReport> }) {
+  if (fault?.status === 403) {
+    return <Banner kind="unknown" title="Your user may not see whether all is well" more="It needs +dynamo|status." />;
+  }
+  if (fault !== undefined)
+    return <Banner kind="bad" title={fault.message} more={answer && <Others status={answer} />} />;
+  if (answer === undefined) return <Banner kind="unknown" title="Asking …" />;
+  if (answer.faults.length === 0) return <Banner kind="good" title="All is well" more={summaryOf(answer)} />;
+  const lines = answer.faults.map((what, at) => (
+    <li>
+      <b>{what}.</b> {answer.remedies[at]}
+    </li>
+  ));
+  const isWritable = answer.state === 'ok';
+  return (
+    <Banner
+      kind={isWritable ? 'poor' : 'bad'}
+      title="Not well"
+      more={isWritable ? 'The cluster takes writes.' : 'Writes are refused.'}
+    >
+      <ul>{lines.slice(0, FAULTS_SHOWN)}</ul>
+      {lines.length > FAULTS_SHOWN && (
+        <details>
+          <summary>{lines.length - FAULTS_SHOWN} more</summary>
+          <ul>{lines.slice(FAULTS_SHOWN)}</ul>
+        </details>
+      )}
+    </Banner>
+  );
+}
+
+function Banner(props: { kind: string; title: string; more?: ComponentChildren; children?: ComponentChildren }) {
+  return (
+    <section class={`verdict ${props.kind}`}>
+      <h1 aria-live="polite">{props.title}</h1>
+      <p>{props.more}</p>
+      {props.children}
+    </section>
+  );
+}
+
+function summaryOf({ nodes, keys, views }: StatusReport): string {
+  const sum = (field: 'commandsPerSecond' | 'clients'): number =>
+    Object.values(views).reduce((total, view) => total + view[field], 0);
+  const moves = nodes.some(({ toReceive, state }) => toReceive > 0 || state === 'leaving');
+  return [
+    countOf(nodes.length, 'node'),
+    countOf(keys, 'key'),
+    `${countText(sum('commandsPerSecond'))} commands a second`,
+    ...(moves ? ['partitions are moving'] : []),
+  ].join(' · ');
+}
+
+/** Where to look when this node is gone. */
+function Others({ status: { nodes, views, askedId, at } }: { status: StatusReport }) {
+  const others = nodes.filter(({ id }) => id !== askedId && (views[id]?.consolePort ?? 0) > 0).slice(0, FAULTS_SHOWN);
+  return (
+    <>
+      What you see is of {timeText(at)}. {others.length > 0 && 'Look at another node:'}
+      {others.map((node) => {
+        const address = addressOf({ ...node, port: views[node.id]?.consolePort ?? 0 });
+        return <a href={`//${address}/`}>{address}</a>;
+      })}
+    </>
+  );
+}

@@ -1,0 +1,34 @@
+/** Reads the node's replies, which are in RESP2. */
+import type { NodeReply } from '../dump-files/node-client.js';
+import type { Excerpt } from './api-fields.js';
+import { ELEMENT_BYTES_MAX } from './limits.js';
+
+type Reply = NodeReply | undefined;
+
+export function listOf(reply: Reply): readonly NodeReply[] {
+  return Array.isArray(reply) ? reply : [];
+}
+
+export function bytesOf(reply: Reply): Buffer {
+  return Buffer.isBuffer(reply) ? reply : Buffer.from(typeof reply === 'number' ? String(reply) : '');
+}
+
+/** With one char a byte. */
+export function textOf(reply: Reply): string {
+  return bytesOf(reply).toString('latin1');
+}
+
+export function excerptOf(reply: Reply, bytesMax = ELEMENT_BYTES_MAX): Excerpt {
+  const bytes = bytesOf(reply);
+  return { bytes: bytes.toString('latin1', 0, bytesMax), length: bytes.length };
+}
+
+/** Of a list that has names and values in turn. */
+export function pairsOf(reply: Reply): [NodeReply, NodeReply][] {
+  const list = listOf(reply);
+  return list.flatMap((item, at): [NodeReply, NodeReply][] => (at % 2 === 0 ? [[item, list[at + 1] ?? null]] : []));
+}
+
+export function fieldsOf(reply: Reply): Readonly<Record<string, Reply>> {
+  return Object.fromEntries(pairsOf(reply).map(([name, value]) => [textOf(name), value]));
+}
