@@ -1,6 +1,7 @@
 import { AntiEntropy } from './anti-entropy/anti-entropy.js';
 import { MerkleForest } from './anti-entropy/merkle-forest.js';
 import { ForegroundGovernor, type GovernorFigures } from './background/foreground-governor.js';
+import type { Governor } from './background/governor.js';
 import { answerStrain, PeerStrains } from './background/peer-strains.js';
 import { answerPull } from './background/pull.js';
 import type { BackgroundTask } from './background/task.js';
@@ -600,6 +601,11 @@ export class ClusterNode {
   /** Whether this node was away, and may still lack writes that it missed. */
   get isCatchingUp(): boolean {
     return !this.#leads.isWhole;
+  }
+
+  /** Gives background work its share. */
+  get governor(): Governor {
+    return this.#governor;
   }
 
   /** What background work is allowed now, and why. */

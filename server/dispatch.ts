@@ -8,6 +8,7 @@ import type { Command, CommandTable } from './catalogue/command-table.js';
 import type { Call, Handler } from './commands/command.js';
 import { failureText, wrongArity } from './commands/errors.js';
 import { READ_ONLY } from './follow/following.js';
+import type { KeySampler } from './insight/key-sampler.js';
 import type { ClientConnection, RequestHandler } from './net/connection.js';
 import { TRANSACTION_BYTES_MAX, TRANSACTION_REQUESTS_MAX } from './net/limits.js';
 import type { ReplySlot } from './net/reply-line.js';
@@ -56,11 +57,13 @@ export class Dispatcher implements RequestHandler {
   readonly #server: Server;
   readonly #commands: CommandTable<Handler>;
   readonly #quietLog: QuietLog;
+  readonly #sampler: KeySampler;
 
   constructor(server: Server, commands: CommandTable<Handler>) {
     this.times = server.times;
     this.#server = server;
     this.#commands = commands;
+    this.#sampler = server.insight.hotKeys.sampler;
     this.#quietLog = new QuietLog(server.clock, server.log);
   }
 
@@ -187,6 +190,7 @@ export class Dispatcher implements RequestHandler {
     const server = this.#server;
     server.statistics.commandsProcessed++;
     command.calls++;
+    if (this.#sampler.isOn) this.#sampler.note(command.row, args, connection);
     slot.command = command;
     slot.args = args;
     const call: Call = { server, connection, args, slot };

@@ -14,6 +14,7 @@ import { KeyspaceEvents } from './events/keyspace-events.js';
 import type { FaultInjection } from './faults/fault-injection.js';
 import { Following } from './follow/following.js';
 import { AllNodes } from './insight/all-nodes.js';
+import { Insight } from './insight/insight.js';
 import type { ClientRegistry } from './net/client-registry.js';
 import { AnswerTimes } from './observe/answer-times.js';
 import { DiskMeter } from './observe/disk-meter.js';
@@ -84,6 +85,7 @@ export class Server {
   readonly waitingWrites: WaitingWrites;
   readonly saves: Saves;
   readonly allNodes: AllNodes;
+  readonly insight: Insight;
   readonly #loopWatch: LoopWatch;
   /** 40 hex digits, different for each start. */
   readonly runId = randomBytes(20).toString('hex');
@@ -118,6 +120,7 @@ export class Server {
     this.saves = new Saves(parts.node, parts.clock);
     this.allNodes = new AllNodes(parts.node, parts.timers, parts.log);
     this.slowLog = new SlowLog(parts.clock, () => this.config.slowlogMaxLen);
+    this.insight = new Insight({ ...parts, disk: this.disk }, this.slowLog, this.allNodes);
     this.spikes = parts.spikes;
     this.#loopWatch = new LoopWatch(parts.settings, parts.spikes, parts.clock, parts.timers);
     this.times = new AnswerTimes(parts.settings, parts.latency, this.slowLog, this.spikes);
@@ -137,6 +140,7 @@ export class Server {
   /** Stops the server's own work. Whoever made the parts has to stop those. */
   close(): void {
     this.#loopWatch.close();
+    this.insight.close();
     this.disk.close();
     this.pause.end();
     this.waitingWrites.end();
@@ -147,6 +151,7 @@ export class Server {
   resetStatistics(): void {
     this.statistics.reset(this.commands);
     this.latency.reset();
+    this.insight.history.own.countsWereReset();
     this.access.resetCounts();
     this.security.resetCounts();
     this.clients.totals.reset();

@@ -1,7 +1,16 @@
 /** Gives background work its share of the node's time (Dynamo §6.5). */
 
 /** The kinds of background work. */
-export const BACKGROUND_WORKS = ['hints', 'exchange', 'reaping', 'transfer', 'flushing', 'expiry', 'copies'] as const;
+export const BACKGROUND_WORKS = [
+  'hints',
+  'exchange',
+  'reaping',
+  'transfer',
+  'flushing',
+  'expiry',
+  'copies',
+  'survey',
+] as const;
 export type BackgroundWork = (typeof BACKGROUND_WORKS)[number];
 
 /**

@@ -8,7 +8,7 @@ import type { NodeId, Ring } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 import type { AnswerQuery } from '../wire/queries.js';
 import { THIS_NODE } from './audit.js';
-import type { EventContent } from './event.js';
+import type { EventContent, MembershipEvent } from './event.js';
 import { type AskGossip, answerGossip, exchange, GossipRounds, Partners, type Speaker } from './gossip.js';
 import { FAREWELLS, LONELY_SEED_ROUNDS, SEED_ROUNDS } from './limits.js';
 import type { Contact, GossipLinks } from './links.js';
@@ -195,6 +195,11 @@ export class GossipMembership implements ElasticMembership {
     if (!isHeard || this.state() !== 'gone') return false;
     await this.#own.keepEnd();
     return true;
+  }
+
+  /** The history of the members, oldest first. */
+  events(): readonly MembershipEvent[] {
+    return this.#own.knowledge.history.events;
   }
 
   figures(): MembershipFigures {

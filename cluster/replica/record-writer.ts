@@ -13,7 +13,7 @@ import { DEAD, EXPIRING, fillNote, isLiveRecord, RECORD_NOTE_BYTES, renewNote } 
 import type { RecordObserver } from '../memory/record-observer.js';
 import { BUFFER, type Durability, PENDING, STORED, type StoreAnswer, type WriteWaiter } from '../memory/waiters.js';
 import type { Clock } from '../ports/clock.js';
-import { type Address, isElement, type KeyMark } from '../ring/address.js';
+import { type Address, isElement, type KeyMark, type RowMark } from '../ring/address.js';
 import type { Identity } from '../storage/identity.js';
 import { decodeSeen } from '../version/collection.js';
 import {
@@ -45,8 +45,8 @@ export type KeyCame = (address: Address) => void;
 /** `fingerprint`: that of its new record. */
 export type WrittenRow = KeyMark & { readonly fingerprint: number };
 
-/** `isSameVersion`: nobody has written it. A value that has expired has left it. */
-export type KeyWritten = (row: WrittenRow, isSameVersion: boolean) => void;
+/** `isSameVersion`: nobody has written it. A value that has expired has left it. `record` is good during the call. */
+export type KeyWritten = (row: WrittenRow & RowMark, isSameVersion: boolean, record: Buffer) => void;
 
 /** The parts that write records, and those that count them. */
 export interface RecordKeepers {
@@ -104,8 +104,8 @@ export class RecordWriter {
     this.#keyWritten =
       first === undefined || others.length === 0
         ? first
-        : (key, isSameVersion) => {
-            for (const hearer of this.#hearers.values()) hearer(key, isSameVersion);
+        : (key, isSameVersion, record) => {
+            for (const hearer of this.#hearers.values()) hearer(key, isSameVersion, record);
           };
   }
 
@@ -287,7 +287,7 @@ export class RecordWriter {
     this.#countElement(entry, 1);
     if (entry.standing === DEAD && !isElement(entry)) this.#hideElements(entry, record);
     this.#size.changed(entry.partition, fingerprint === 0 ? entry.bytes : entry.bytes - bytesBefore);
-    if (this.#keyWritten !== undefined) this.#keyWritten(entry, fingerprint === entry.fingerprint);
+    if (this.#keyWritten !== undefined) this.#keyWritten(entry, fingerprint === entry.fingerprint, record);
   }
 
   /** Its record comes (1) or goes (-1). */

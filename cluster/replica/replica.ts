@@ -539,7 +539,7 @@ export class Replica {
   }
 
   /** From now on `written` hears of each row that is written, within the call, for that purpose. Undefined: nobody does. */
-  onKeyWritten(purpose: 'waiting' | 'tracking', written: KeyWritten | undefined): void {
+  onKeyWritten(purpose: 'waiting' | 'tracking' | 'sizes', written: KeyWritten | undefined): void {
     this.#writer.hear(purpose, written);
   }
 

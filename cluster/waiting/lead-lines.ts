@@ -6,6 +6,7 @@ import type { Clock } from '../ports/clock.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import { type Address, isElement, type KeyMark, ownerOf } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
+import type { CollectionType } from '../version/collection.js';
 import { FORGET_MS, TELL_AGAIN_MS } from './limits.js';
 import { type Line, type Outcome, type Waiter, WaitingLine } from './line.js';
 import type { Place } from './message.js';
@@ -22,8 +23,16 @@ export interface LeadParts {
   readonly listen: (written: ((key: KeyMark) => void) | undefined) => void;
 }
 
-interface KeyLines {
+/** A key for which clients wait. */
+export interface AwaitedKey {
   readonly address: Address;
+  /** What the first of them has waited for. */
+  readonly type: CollectionType;
+  /** How many they are, at all nodes. */
+  readonly waiting: number;
+}
+
+interface KeyLines extends Omit<AwaitedKey, 'waiting'> {
   /** Who waits for a list gets nothing of a sorted set, and each group of a stream gets all that comes. */
   readonly byKind: Map<string, Line>;
 }
@@ -41,9 +50,9 @@ export class LeadLines {
     if (this.#keys.size === 0 && places.length > 0) this.#begin();
     const nowUs = this.#parts.clock.monotonicUs();
     for (const place of places) {
-      const { id, address } = place;
+      const { id, address, type } = place;
       const { name } = address;
-      const lines = this.#keys.get(name) ?? { address, byKind: new Map<string, Line>() };
+      const lines = this.#keys.get(name) ?? { address, type, byKind: new Map<string, Line>() };
       this.#keys.set(name, lines);
       const kind = kindOf(place);
       const line = lines.byKind.get(kind) ?? newLine(place);
@@ -60,6 +69,12 @@ export class LeadLines {
       lines?.byKind.get(kindOf(place))?.leave(node, place.id);
       if (lines !== undefined) this.#tidy(lines);
     }
+  }
+
+  awaited(): AwaitedKey[] {
+    return [...this.#keys.values()].map(({ address, type, byKind }) => {
+      return { address, type, waiting: [...byKind.values()].reduce((sum, { size }) => sum + size, 0) };
+    });
   }
 
   stop(): void {

@@ -14,7 +14,7 @@ import { newestLiveSibling } from '../version/encoded.js';
 import { MalformedFields } from '../wire/byte-fields.js';
 import type { Peer } from '../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
-import { LeadLines } from './lead-lines.js';
+import { type AwaitedKey, LeadLines } from './lead-lines.js';
 import { CALL_LOOK_MS, ENTER_MS_MAX, MESSAGE_BYTES, TELL_AGAIN_MS } from './limits.js';
 import type { Outcome, Waiter } from './line.js';
 import {
@@ -106,6 +106,11 @@ export class Waiting {
     if (this.#own.size > 0) return;
     this.#tellsAgain?.stop();
     this.#tellsAgain = undefined;
+  }
+
+  /** The keys that this node leads, and for which clients of any node wait. */
+  lines(): AwaitedKey[] {
+    return this.#lines.awaited();
   }
 
   readonly answer: AnswerQuery = (from, body, answer) => {

@@ -36,6 +36,16 @@ export function mayReadAllKeys(user: User, command: Command, args: readonly Buff
   );
 }
 
+/** The patterns of the keys that may be read by rights that allow this command. For commands that tell names of keys. */
+export function readablePatterns(user: User, command: Command, args: readonly Buffer[]): string[] {
+  const known = user.catalogue.of(command);
+  return [user.root, ...user.selectors]
+    .filter((selector) => denialBy(selector, known, command.row, args) === undefined)
+    .flatMap(({ allKeys, keyPatterns }) =>
+      allKeys ? '*' : keyPatterns.flatMap(({ pattern, reads }) => (reads ? pattern : [])),
+    );
+}
+
 /** Channels are checked last. */
 function reach({ kind, position }: Denial): number {
   if (kind === 'command') return 0;

@@ -13,7 +13,8 @@ export function cacheBytes(maxmemory: number, ofMachine = memoryAllowed()): numb
   return Math.round(Math.min(USUAL_MAX, Math.max(USUAL_MIN, ofMachine * MACHINE_SHARE)));
 }
 
-function memoryAllowed(): number {
+/** The memory of the machine, or of the container. */
+export function memoryAllowed(): number {
   // 0, or more than there is, where nothing holds the process back.
   return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 }

@@ -35,12 +35,15 @@ export interface CommandCalls {
 
 export interface NodeHistory {
   readonly id: string;
+  /** What `maxmemory` bounds, if that is set. Else the resident memory of the process. */
   readonly memoryBytes: Series;
   /** `maxmemory`, else the memory of the machine or container. */
   readonly memoryMaxBytes: number;
   /** Whether keys are evicted when the memory is full. */
   readonly evicts: boolean;
+  /** Of the whole file system that the data folder is on. */
   readonly diskUsedBytes: Series;
+  /** 0 also while nothing is known of the disk. */
   readonly diskFreeBytes: number;
   /** By the trend. Null: it does not grow steadily, or too little is known. */
   readonly memoryFullInS: number | null;
@@ -79,13 +82,14 @@ export interface HotKey extends NamedKey {
 export interface BigKeysReport extends Report {
   /** The `count` biggest by bytes and the `count` longest by elements, each once; most bytes first. */
   readonly keys: readonly BigKey[];
-  /** Whether all keys have been looked at. If not, ask again. */
+  /** Whether all keys have been looked at. The first question begins with that: ask again. */
   readonly complete: boolean;
 }
 
 export interface BigKey extends NamedKey {
   /** As `TYPE` says. */
   readonly type: string;
+  /** What one replica stores: key, values and versions. */
   readonly bytes: number;
   /** Null for a string. */
   readonly elements: number | null;

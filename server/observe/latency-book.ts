@@ -1,4 +1,5 @@
 import type { Histogram } from 'hdr-histogram-js';
+import type { Clock } from '../../cluster/ports/clock.js';
 import type { Latencies } from '../../cluster/ports/latency.js';
 import type { Timer, Timers } from '../../cluster/ports/timers.js';
 import { loadHistograms } from './histogram-module.js';
@@ -14,14 +15,18 @@ export interface LatencyEntry extends LatencySummaries {
 export const COMMAND_PREFIX = 'command ';
 
 const OVERFLOW_NAME = 'everything else';
+/** Timers do not run by the time of day, and may come a little early by it. */
+const EARLY_MS = 100;
 
 /** All latencies of this process, by name. A recording is created when it is first asked for. */
 export class LatencyBook implements Latencies {
   readonly #recordings = new Map<string, Recording>();
   readonly #scratch: Histogram = buildHistogram(64);
-  readonly #rotation: Timer;
+  readonly #timers: Timers;
+  #rotation: Timer;
 
   private constructor(timers: Timers) {
+    this.#timers = timers;
     this.#rotation = timers.every(INTERVAL_MS, () => this.#rotate());
   }
 
@@ -58,6 +63,25 @@ export class LatencyBook implements Latencies {
       if (life.count > 0) entries.push({ name, life, lastMinute });
     }
     return entries.sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /**
+   * From now on intervals end when the time of `clock` is a multiple of their length, and so at all nodes at once. `ending` is called
+   * with that time just before.
+   */
+  rotateOnBorders(clock: Clock, ending: (endMs: number) => void): void {
+    const lastBorderMs = (): number => Math.floor((clock.nowMs() + EARLY_MS) / INTERVAL_MS) * INTERVAL_MS;
+    const awaitNext = (): void => {
+      const endMs = lastBorderMs() + INTERVAL_MS;
+      this.#rotation = this.#timers.after(Math.ceil(endMs - clock.nowMs()), () => {
+        // An earlier border is the last one if the clock was set back meanwhile.
+        ending(Math.min(endMs, lastBorderMs()));
+        this.#rotate();
+        awaitNext();
+      });
+    };
+    this.#rotation.stop();
+    awaitNext();
   }
 
   /** Forgets all durations (`CONFIG RESETSTAT`). */

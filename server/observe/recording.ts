@@ -1,5 +1,6 @@
 import { build, type Histogram } from 'hdr-histogram-js';
 import type { LatencyRecorder } from '../../cluster/ports/latency.js';
+import { eachCount } from './histogram-counts.js';
 import { INTERVAL_COUNT, LATENCY_US_MAX, SIGNIFICANT_DIGITS } from './limits.js';
 
 /** The recorded values of some period, in µs. */
@@ -83,6 +84,16 @@ export class Recording implements LatencyRecorder {
     this.#current.recordValue(whole);
     const bucket = whole <= 1 ? 0 : 32 - Math.clz32(whole - 1);
     this.#buckets[bucket] = (this.#buckets[bucket] ?? 0) + 1;
+  }
+
+  /** Whether the present interval has any value. */
+  get hasPresent(): boolean {
+    return this.#currentCount > 0;
+  }
+
+  /** Calls `take` with the values of the present interval, and how often each was recorded. */
+  eachPresent(take: (us: number, count: number) => void): void {
+    if (this.hasPresent) eachCount(this.#current, take);
   }
 
   /** Ends the present interval, and drops the one that is a minute old. */

@@ -1,14 +1,12 @@
 import type { Clock } from '../../cluster/ports/clock.js';
 import { SLOW_ARGUMENT_BYTES_MAX, SLOW_ARGUMENTS_MAX, SLOW_LEFT_MIN } from './limits.js';
 
-const MS_PER_S = 1000;
-
 /** One slow request. */
 export interface SlowEntry {
   /** Ids rise, and are never used again. */
   readonly id: number;
-  /** When it was answered, in s since 1970. */
-  readonly atS: number;
+  /** When it was answered, in ms since 1970. */
+  readonly atMs: number;
   readonly us: number;
   /** One char a byte. */
   readonly args: readonly string[];
@@ -45,10 +43,9 @@ export class SlowLog {
    * SLOW_ARGUMENTS_MAX of the `argumentCount` arguments.
    */
   add(us: number, args: readonly Buffer[], address: string, clientName: string, argumentCount = args.length): void {
-    const atS = Math.trunc(this.clock.nowMs() / MS_PER_S);
     this.#entries.push({
       id: this.#nextId++,
-      atS,
+      atMs: Math.trunc(this.clock.nowMs()),
       us: Math.trunc(us),
       args: cut(args, argumentCount),
       address,

@@ -50,6 +50,7 @@ function set(call: Call) {
   }
   const names = new Set(pairs.map(([name]) => usualName(name.toLowerCase())));
   auditChange(server, connection, names);
+  server.insight.history.marks.changed(names);
   const told = names.has('requirepass') ? server.access.tell([DEFAULT_USER]) : undefined;
   answerOnceTold(call, told, () => slot.out.ok());
 }

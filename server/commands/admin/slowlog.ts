@@ -3,6 +3,7 @@ import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from 
 import { HELP_ROW, subcommandFault } from '../subcommand-help.js';
 
 const COUNT_DEFAULT = 10;
+const MS_PER_S = 1000;
 
 function get({ server, args, slot }: Call) {
   if (args.length > 3) return refuse(server, slot, subcommandFault(args), 'latin1');
@@ -14,10 +15,10 @@ function get({ server, args, slot }: Call) {
   const entries = slowLog.newest(count === -1n ? slowLog.length : Number(count));
   const { out } = slot;
   out.array(entries.length);
-  for (const { id, atS, us, args: words, address, clientName } of entries) {
+  for (const { id, atMs, us, args: words, address, clientName } of entries) {
     out.array(6);
     out.integer(id);
-    out.integer(atS);
+    out.integer(Math.trunc(atMs / MS_PER_S));
     out.integer(us);
     out.array(words.length);
     for (const word of words) out.bulk(Buffer.from(word, 'latin1'));

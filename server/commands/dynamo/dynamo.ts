@@ -15,6 +15,7 @@ import { wrongArity } from '../errors.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { empty, fill } from './dynamo-fill.js';
 import { writeHints } from './dynamo-hints.js';
+import { insightSubcommands } from './dynamo-insight.js';
 import { type KeyPlace, writeOwners, writeVersions } from './dynamo-replies.js';
 import { status } from './dynamo-status.js';
 import { writePartitionSync, writeSync } from './dynamo-sync.js';
@@ -274,6 +275,7 @@ const subcommands: readonly CommandRow[] = [
     tips: ['nondeterministic_output'],
     run: versions,
   },
+  ...insightSubcommands,
   { ...COMMON, ...HELP_ROW, arity: 2, flags: ['loading', 'stale'] },
 ];
 

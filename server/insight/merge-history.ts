@@ -1,0 +1,68 @@
+/** Makes one history of those that the nodes have told. Pure. */
+import { Distribution } from './distribution.js';
+import { MS_PER_S, STEP_MS } from './limits.js';
+import type { HistoryReport, NodeHistory } from './report-fields.js';
+
+/** `calls` is null if the load of another node was asked for. `durations` is a packed `Distribution`. */
+export type ToldStep = readonly [
+  endMs: number,
+  memoryBytes: number,
+  diskUsedBytes: number | null,
+  calls: number | null,
+  durations: string,
+];
+
+export interface ToldHistory {
+  /** The end of its oldest step, asked for or not. */
+  readonly firstMs: number | null;
+  readonly steps: readonly ToldStep[];
+  /** Of the hour. */
+  readonly calls: readonly (readonly [name: string, calls: number])[];
+  readonly room: Omit<NodeHistory, 'id' | 'memoryBytes' | 'diskUsedBytes'>;
+}
+
+/** The steps that ended after `sinceMs` and up to `untilMs`, from the first one that any node knows. */
+export function mergeHistory(
+  told: ReadonlyMap<string, ToldHistory>,
+  sinceMs: number,
+  untilMs: number,
+): Omit<HistoryReport, 'marks' | 'silent'> {
+  const knownMs = Math.min(...[...told.values()].map(({ firstMs }) => firstMs ?? Number.POSITIVE_INFINITY));
+  const timesMs: number[] = [];
+  const fromMs = Math.max(knownMs, (Math.floor(sinceMs / STEP_MS) + 1) * STEP_MS);
+  for (let endMs = fromMs; endMs <= untilMs; endMs += STEP_MS) timesMs.push(endMs);
+  const calls = timesMs.map((): number | null => null);
+  const durations = timesMs.map(() => new Distribution());
+  const nodes = [...told].map(([id, { steps, room }]): NodeHistory => {
+    const memoryBytes = timesMs.map((): number | null => null);
+    const diskUsedBytes = [...memoryBytes];
+    for (const [endMs, memory, disk, stepCalls, packed] of steps) {
+      const at = (endMs - fromMs) / STEP_MS;
+      if (timesMs[at] !== endMs) continue;
+      memoryBytes[at] = memory;
+      diskUsedBytes[at] = disk;
+      if (stepCalls !== null) calls[at] = (calls[at] ?? 0) + stepCalls;
+      durations[at].addPacked(packed);
+    }
+    return { id, memoryBytes, diskUsedBytes, ...room };
+  });
+  const percentiles = (percent: number) => durations.map((step) => step.percentile(percent));
+  return {
+    stepMs: STEP_MS,
+    timesMs,
+    commands: commandsOf(told.values()),
+    perSecond: calls.map((count) => count && (count * MS_PER_S) / STEP_MS),
+    p50Us: percentiles(50),
+    p99Us: percentiles(99),
+    p999Us: percentiles(99.9),
+    nodes: nodes.sort((a, b) => (a.id < b.id ? -1 : 1)),
+  };
+}
+
+function commandsOf(told: Iterable<ToldHistory>): HistoryReport['commands'] {
+  const sums = new Map<string, number>();
+  for (const { calls } of told) for (const [name, count] of calls) sums.set(name, (sums.get(name) ?? 0) + count);
+  return [...sums]
+    .map(([name, calls]) => ({ name, calls }))
+    .sort((a, b) => b.calls - a.calls || (a.name < b.name ? -1 : 1));
+}

@@ -1,0 +1,123 @@
+/** The reports about the whole cluster, while one of three nodes is killed and comes back, and a fourth joins and leaves. */
+import test from 'ava';
+import { Redis } from 'ioredis';
+import { ask } from '../../scripts/processes/ask.js';
+import { waitUntil } from '../../scripts/processes/wait.js';
+import type { BigKeysReport, HistoryReport, Report } from '../../server/insight/report-fields.js';
+import { TestCluster } from './processes.js';
+
+const SEEN_MS = 180_000;
+const GETS_A_NODE = 100;
+const BLOCKED_S = 3;
+/** Enough that each node leads some of them. */
+const LISTS = 12;
+/** With these the keys are more than a node's memory takes. */
+const FILLERS = 3000;
+const FILLER_BYTES = 4000;
+
+async function report<Told>(port: number, ...words: string[]): Promise<Told> {
+  return JSON.parse(String(await ask(port, 'DYNAMO', ...words)));
+}
+
+/** Resolves to the first report that `isSo`. */
+async function reportWhen<Told>(port: number, words: string, isSo: (told: Told) => boolean): Promise<Told> {
+  let told = await report<Told>(port, ...words.split(' '));
+  await waitUntil(`DYNAMO ${words} tells it`, SEEN_MS, async () => {
+    told = await report<Told>(port, ...words.split(' '));
+    return isSo(told) || JSON.stringify(told);
+  });
+  return told;
+}
+
+const callsIn = ({ perSecond }: HistoryReport): number =>
+  Math.round(10 * perSecond.reduce((sum: number, rate) => sum + (rate ?? 0), 0));
+const marksOf = ({ marks }: HistoryReport, id: string): string[] =>
+  marks.filter(({ node }) => node === id).map(({ what }) => what);
+
+test.serial('HISTORY adds up the nodes, and marks what became of them', async (t) => {
+  const cluster = await TestCluster.start();
+  t.teardown(() => cluster.close());
+  const [port, second] = cluster.ports;
+  const ids = await Promise.all(cluster.ports.map(async (one) => String(await ask(one, 'CLUSTER', 'MYID'))));
+  const client = new Redis(port, '127.0.0.1');
+  t.teardown(() => client.disconnect());
+  await client.set('key', 'value');
+  await client.wait(5, BLOCKED_S * 1000);
+  client.disconnect();
+  for (const one of cluster.ports) for (let left = GETS_A_NODE; left > 0; left--) await ask(one, 'GET', 'key');
+  await ask(second, 'CONFIG', 'SET', 'maxmemory', '64mb', 'maxmemory-policy', 'allkeys-lru');
+
+  const gets = await reportWhen<HistoryReport>(
+    port,
+    'HISTORY COMMAND get',
+    (told) => callsIn(told) === 3 * GETS_A_NODE,
+  );
+  t.true(gets.timesMs.every((ms) => ms % gets.stepMs === 0));
+  t.is(gets.commands.find(({ name }) => name === 'get')?.calls, 3 * GETS_A_NODE);
+  t.true(gets.p50Us.some((us) => us !== null && us > 0));
+  t.is(callsIn(await report(port, 'HISTORY', 'COMMAND', 'get', 'NODE', ids[2])), GETS_A_NODE);
+  const blocked = await report<HistoryReport>(port, 'HISTORY', 'COMMAND', 'wait');
+  const at = blocked.p50Us.findIndex((us) => us !== null);
+  t.true((blocked.p50Us[at] ?? 0) > BLOCKED_S * 0.95e6);
+  const all = await report<HistoryReport>(port, 'HISTORY');
+  t.not(all.p999Us[at], blocked.p50Us[at]);
+  const bounded = all.nodes.find(({ id }) => id === ids[1]);
+  t.like(bounded, { memoryMaxBytes: 64 * 2 ** 20, evicts: true, memoryFullInS: null });
+  t.true(all.nodes.every(({ diskFreeBytes, memoryBytes }) => diskFreeBytes > 0 && memoryBytes.at(-1) !== null));
+  t.is(all.marks.find(({ what }) => what === 'changed')?.detail, 'maxmemory, maxmemory-policy');
+
+  const since = `HISTORY SINCE ${all.timesMs.at(-1)}`;
+  await cluster.node(2).kill();
+  const down = await reportWhen<HistoryReport>(port, since, (told) => marksOf(told, ids[2]).includes('down'));
+  t.deepEqual(down.silent, [ids[2]]);
+  t.true(down.timesMs.every((ms) => !all.timesMs.includes(ms)));
+  for (const name of ['HOTKEYS', 'BIGKEYS', 'QUEUES', 'SLOWLOG']) {
+    t.deepEqual((await report<Report>(second, name)).silent, [ids[2]]);
+  }
+  await cluster.revive(2);
+  const fourth = await cluster.join();
+  const fourthId = String(await ask(fourth.port, 'CLUSTER', 'MYID'));
+  await reportWhen<HistoryReport>(port, since, (told) => marksOf(told, fourthId).length === 2);
+  await waitUntil('it may leave', SEEN_MS, async () => {
+    const info = String(await ask(fourth.port, 'INFO', 'all'));
+    return /membership_state:member/.test(info) || info;
+  });
+  await cluster.leave(fourth);
+  const end = await reportWhen<HistoryReport>(port, since, (told) => marksOf(told, fourthId).includes('left'));
+  t.deepEqual(marksOf(end, ids[2]).sort(), ['down', 'started', 'started', 'up']);
+  t.deepEqual(marksOf(end, ids[1]), ['started', 'changed']);
+  t.deepEqual(marksOf(end, fourthId).sort(), ['joined', 'left', 'started']);
+});
+
+test.serial(
+  'BIGKEYS has each key once, of more than memory takes, with a node dead and after a restart of all',
+  async (t) => {
+    const cluster = await TestCluster.start({ args: ['--maxmemory', '8mb'] });
+    const [port] = cluster.ports;
+    const client = new Redis(port, '127.0.0.1');
+    t.teardown(() => {
+      client.disconnect();
+      return cluster.close();
+    });
+    const expected = ['big null'];
+    await client.set('big', 'x'.repeat(1_000_000));
+    for (let list = LISTS; list > 0; list--) {
+      await client.rpush(`list${list}`, ...Array.from({ length: 600 * list }, () => 'element'));
+      expected.push(`list${list} ${600 * list}`);
+    }
+    for (let key = 0; key < FILLERS; key++) await client.set(`filler${key}`, 'x'.repeat(FILLER_BYTES));
+    await client.wait(2, 0);
+    client.disconnect();
+    const isFound = ({ keys, complete }: BigKeysReport): boolean =>
+      complete && keys.map(({ key, elements }) => `${key} ${elements}`).join() === expected.join();
+
+    await reportWhen(port, `BIGKEYS ${LISTS}`, isFound);
+    await cluster.node(2).kill();
+    await reportWhen<BigKeysReport>(port, `BIGKEYS ${LISTS}`, (told) => told.silent.length === 1 && isFound(told));
+    await cluster.revive(2);
+    for (const index of [0, 1]) await cluster.restart(index, []);
+    const told = await reportWhen(cluster.node(2).port, `BIGKEYS ${LISTS}`, isFound);
+    t.true(isFound(told));
+    t.regex(String(await ask(port, 'INFO', 'healing')), /^background_keys_survey:[1-9]/m);
+  },
+);
