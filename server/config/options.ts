@@ -231,7 +231,7 @@ export const OPTION_ROWS = [
     'scan-scope',
     oneOf('auto', 'node', 'cluster'),
     'auto',
-    'Whose keys `SCAN`, `KEYS` and `DBSIZE` tell of, and whose subscribers `PUBSUB`. `cluster`: those of the whole cluster; `node`: the keys of which this node is the master, and its own subscribers, as in Redis Cluster; `auto`: `node` for connections that have asked for `CLUSTER NODES`, `SLOTS` or `SHARDS`, `cluster` for all others. `SCAN … SCOPE cluster` sees all keys in any case.',
+    'Whose keys `SCAN`, `KEYS` and `DBSIZE` tell of, and whose subscribers `PUBSUB`. `cluster`: those of the whole cluster; `node`: the keys of which this node is the master, and its own subscribers, as in Redis Cluster; `auto`: `node` for connections that have asked for `CLUSTER NODES`, `SLOTS` or `SHARDS`, and for the key browsers of Redis Insight and redis-commander; `cluster` for all others. `SCAN … SCOPE cluster` sees all keys in any case.',
     { mutable: true },
   ),
   row(

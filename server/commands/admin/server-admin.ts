@@ -1,7 +1,7 @@
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { SYNTAX_ERROR } from '../errors.js';
-import { isToldOfNode } from '../scan-scope.js';
+import { isToldOfNodeBy } from '../scan-scope.js';
 
 function time({ server, slot }: Call) {
   const nowMs = server.clock.nowMs();
@@ -14,7 +14,7 @@ function time({ server, slot }: Call) {
 /** As it is between earlier and later requests; an incomplete count is an error, not a number. */
 function databaseSize({ server, connection, slot }: Call) {
   connection.requests.runAlone(slot, () => {
-    if (isToldOfNode(server, connection)) {
+    if (isToldOfNodeBy('dbsize', server, connection)) {
       slot.out.integer(server.node.countLedKeys(connection.db));
       slot.complete();
       return;

@@ -14,7 +14,7 @@ import { filterOf, INVALID_CURSOR, parseCursor, parseScanOptions } from '../argu
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
 import { refusesFailure, SYNTAX_ERROR } from '../errors.js';
-import { isToldOfNode } from '../scan-scope.js';
+import { isToldOfNode, isToldOfNodeBy } from '../scan-scope.js';
 import { shownType } from '../shown-sibling.js';
 
 /** Most keys in one reply of `SCAN`, whatever COUNT says. */
@@ -66,7 +66,7 @@ function runScan(call: Call, args: readonly Buffer[], of?: Slot | 'cluster'): vo
   connection.requests.runAlone(slot, () => {
     const { walk, leadership } = server.node;
     const { matches, count, type, isOfCluster } = options;
-    const isOfNode = !isOfCluster && of === undefined && isToldOfNode(server, connection);
+    const isOfNode = !isOfCluster && of === undefined && isToldOfNodeBy('scan', server, connection);
     const isLed = isOfNode ? leadership.ledOfLate.bind(leadership) : undefined;
     const ofSlot = typeof of === 'number' ? partitionOf(of, server.node.routes.partitionCount) : undefined;
     const isWalked = ofSlot === undefined ? isLed : (partition: Partition) => partition === ofSlot;

@@ -1,0 +1,190 @@
+/**
+ * What Redis Insight, redis-commander 0.9 and the Redis data source of Grafana send, as their sources have it, and what they need of the
+ * replies. The tools themselves do not run here. The first two use ioredis, as this test does.
+ */
+import test, { type ExecutionContext } from 'ava';
+import { Cluster, Redis } from 'ioredis';
+import { waitUntil } from '../../../scripts/processes/wait.js';
+import { readInfo } from '../../../server/status/info-text.js';
+import { READY_MS, TestCluster } from '../processes.js';
+
+const HOST = '127.0.0.1';
+const ELEMENTS = Array.from({ length: 1200 }, (_, at) => `element:${at}`).sort();
+const STRINGS = Array.from({ length: 300 }, (_, at) => `key:${at}`);
+const COLLECTIONS = ['hash', 'list', 'set', 'stream', 'zset'];
+const KEYS = [...STRINGS, ...COLLECTIONS].sort();
+
+const cluster = await TestCluster.start({ args: ['--slowlog-log-slower-than', '0'] });
+const { port } = cluster.node(0);
+const plain = new Redis(port, HOST);
+test.after.always(async () => {
+  plain.disconnect();
+  await cluster.close();
+});
+
+test.before(async () => {
+  await plain.mset(STRINGS.flatMap((key) => [key, 'value']));
+  await plain.hset('hash', ...ELEMENTS.flatMap((name) => [name, '1']));
+  await plain.rpush('list', ...ELEMENTS);
+  await plain.sadd('set', ...ELEMENTS);
+  await plain.zadd('zset', ...ELEMENTS.flatMap((name) => ['1', name]));
+  await plain.xadd('stream', '1-1', 'field', 'value');
+  await waitUntil('all keys are counted', READY_MS, async () => (await plain.dbsize()) === KEYS.length || 'not yet');
+});
+
+async function clusterClient(t: ExecutionContext, connectionName: string): Promise<Cluster> {
+  const client = new Cluster([{ host: HOST, port }], { redisOptions: { connectionName } });
+  t.teardown(() => client.disconnect());
+  await client.ping();
+  return client;
+}
+
+/** Redis Insight names a connection for what it is used for. */
+const insight = (use: string) => `redisinsight-${use}-658a47c1-0--1-1-1-`;
+
+/** All that a scan gives. Redis Insight keeps a cursor as a number. */
+async function scanned(step: (cursor: string) => Promise<unknown>): Promise<string[]> {
+  const found: string[] = [];
+  let cursor = 0;
+  do {
+    const [next, some] = (await step(String(cursor))) as [string, string[]];
+    if (String(Number(next)) !== next) throw new Error(`no number holds the cursor ${next}`);
+    cursor = Number(next);
+    found.push(...some);
+  } while (cursor !== 0);
+  return found;
+}
+
+async function keysOfMasters(client: Cluster, ...options: string[]): Promise<string[]> {
+  const ofEach = client
+    .nodes('master')
+    .map((node) => scanned((cursor) => node.call('SCAN', cursor, 'MATCH', '*', 'COUNT', '50', ...options)));
+  return (await Promise.all(ofEach)).flat().sort();
+}
+
+const sumOf = (counts: readonly number[]) => counts.reduce((sum, count) => sum + count, 0);
+
+function mapOf(reply: unknown): ReadonlyMap<unknown, unknown> {
+  const list = reply as unknown[];
+  return new Map(list.flatMap((name, at) => (at % 2 === 0 ? [[name, list[at + 1]] as const] : [])));
+}
+
+test.serial('Redis Insight finds a cluster without sentinels or modules', async (t) => {
+  await t.throwsAsync(plain.call('SENTINEL', 'MASTERS'));
+  t.is(readInfo(await plain.cluster('INFO')).get('cluster_state'), 'ok');
+  t.deepEqual(await plain.module('LIST'), []);
+  t.deepEqual(await plain.config('GET', 'databases'), ['databases', '16']);
+  t.deepEqual(await plain.config('GET', 'io-threads'), ['io-threads', '1']);
+});
+
+test.serial('Redis Insight counts and lists each key once, and its command line sees all at any node', async (t) => {
+  for (const use of ['browser', 'common']) {
+    const client = await clusterClient(t, insight(use));
+    t.is(sumOf(await Promise.all(client.nodes('master').map((node) => node.dbsize()))), KEYS.length);
+    t.deepEqual(await keysOfMasters(client), KEYS);
+    t.deepEqual(await keysOfMasters(client, 'TYPE', 'zset'), ['zset']);
+  }
+  t.is(await (await clusterClient(t, insight('cli'))).dbsize(), KEYS.length);
+});
+
+test.serial('Redis Insight that is held to one node sees all keys with scan-scope cluster', async (t) => {
+  const client = new Redis(port, HOST, { connectionName: insight('browser') });
+  t.teardown(() => client.disconnect());
+  await plain.config('SET', 'scan-scope', 'cluster');
+  t.deepEqual((await scanned((cursor) => client.scan(cursor, 'COUNT', 50))).sort(), KEYS);
+  await plain.config('SET', 'scan-scope', 'auto');
+});
+
+test.serial('Redis Insight gets type, size and time to live of a key, and pages through its elements', async (t) => {
+  const client = await clusterClient(t, insight('browser'));
+  for (const key of ['key:1', ...COLLECTIONS]) {
+    const replies = await client.pipeline().ttl(key).memory('USAGE', key, 'SAMPLES', 0).type(key).exec();
+    const [ttl, bytes, type] = replies?.map(([error, reply]) => error ?? reply) ?? [];
+    t.deepEqual([ttl, typeof bytes === 'number' && bytes > 0, type], [-1, true, key === 'key:1' ? 'string' : key]);
+  }
+  for (const [command, key] of Object.entries({ HSCAN: 'hash', SSCAN: 'set', ZSCAN: 'zset' })) {
+    const found = await scanned((cursor) => client.call(command, key, cursor, 'MATCH', '*', 'COUNT', 500));
+    t.deepEqual(found.filter((text) => text !== '1').sort(), ELEMENTS);
+  }
+  // It asks this of a server that says it is 7.3 or later.
+  t.deepEqual(await client.call('HTTL', 'hash', 'FIELDS', 1, 'element:1'), [-1]);
+});
+
+test.serial('Redis Insight shows each node with all its slots, its figures and its slow log', async (t) => {
+  const client = await clusterClient(t, insight('common'));
+  // It keeps one shard for each master.
+  const slotsOfPort = new Map<unknown, number>();
+  for (const shard of ((await client.call('CLUSTER', 'SHARDS')) as unknown[]).map(mapOf)) {
+    const master = (shard.get('nodes') as unknown[]).map(mapOf).find((node) => node.get('role') === 'master');
+    t.deepEqual([master?.get('endpoint'), master?.get('health')], [HOST, 'online']);
+    const slots = (shard.get('slots') as number[]).map((slot, at) => (at % 2 === 0 ? -slot : slot + 1));
+    slotsOfPort.set(master?.get('port'), sumOf(slots));
+  }
+  t.deepEqual([...slotsOfPort.keys()].sort(), cluster.ports.sort());
+  t.is(sumOf([...slotsOfPort.values()]), 16_384);
+  const figures = `used_memory used_cpu_sys used_cpu_user uptime_in_seconds connected_clients master_repl_offset
+    instantaneous_ops_per_sec instantaneous_input_kbps instantaneous_output_kbps keyspace_hits keyspace_misses
+    total_connections_received total_commands_processed number_of_cached_scripts`.split(/\s+/);
+  for (const node of client.nodes()) {
+    const info = readInfo(await node.info());
+    for (const field of figures) t.regex(info.get(field) ?? '', /^[\d.]+$/, field);
+    const [entry] = (await node.slowlog('GET', 50)) as unknown[][];
+    t.deepEqual(
+      entry?.map((part) => typeof part),
+      ['number', 'number', 'number', 'object', 'string', 'string'],
+    );
+  }
+  const options = mapOf(await client.config('GET', 'slowlog*'));
+  t.deepEqual([options.get('slowlog-log-slower-than'), options.get('slowlog-max-len')], ['0', '128']);
+});
+
+test.serial('redis-commander shows each key once in its tree, and exports and deletes all of a prefix', async (t) => {
+  t.regex(await plain.info('cluster'), /cluster_enabled:1/);
+  const client = await clusterClient(t, 'redis-commander');
+  t.deepEqual(await keysOfMasters(client), KEYS);
+  // These ask any one node.
+  t.deepEqual((await client.keys('key:*')).sort(), STRINGS.toSorted());
+});
+
+test.serial('redis-commander learns which commands only read', async (t) => {
+  const commands = (await plain.call('COMMAND')) as [name: string, arity: number, flags: string[]][];
+  const reading = commands.filter(([, , flags]) => flags.includes('readonly')).map(([name]) => name);
+  t.deepEqual([reading.includes('hgetall'), reading.includes('set')], [true, false]);
+});
+
+test.serial("Grafana's data source can make a table of the clients, whatever they do", async (t) => {
+  const subscriber = new Redis(port, HOST, { connectionName: 'listener' });
+  t.teardown(() => subscriber.disconnect());
+  await subscriber.subscribe('news');
+  // The first line decides the columns, and which are integers. A line that differs ends the query.
+  const shapes = String(await plain.client('LIST'))
+    .trimEnd()
+    .split('\n')
+    .map((line) => line.replaceAll(/=(\S*)/g, (_, value: string) => (/^-?\d+$/.test(value) ? '=integer' : '=text')));
+  t.true(shapes.length > 1);
+  t.is(new Set(shapes).size, 1, shapes.join('\n'));
+});
+
+test.serial("Grafana's data source finds figures at the places where it reads them", async (t) => {
+  const lines = async (...words: [string, string]) =>
+    String(await plain.call(...words))
+      .trimEnd()
+      .split(/\r?\n/);
+  for (const line of (await lines('INFO', 'commandstats')).slice(1)) {
+    t.regex(line, /^cmdstat_[^:]+:calls=\d+,usec=\d+,usec_per_call=[\d.]+,/);
+  }
+  for (const line of await lines('CLUSTER', 'NODES')) t.regex(line, /^\w{40} \S+ \S+ - \d+ \d+ \d+ connected \d/);
+  const stream = mapOf(await plain.xinfo('STREAM', 'stream'));
+  t.deepEqual([stream.get('length'), stream.get('last-entry')], [1, ['1-1', ['field', 'value']]]);
+});
+
+test.serial("Grafana's data source gets type and size of all keys through one node", async (t) => {
+  const client = new Redis(port, HOST);
+  t.teardown(() => client.disconnect());
+  const keys = await scanned((cursor) => client.scan(cursor, 'MATCH', '*', 'COUNT', 100));
+  t.deepEqual(keys.sort(), KEYS);
+  const types = await client.pipeline(keys.map((key) => ['type', key])).exec();
+  const sizes = await client.pipeline(keys.map((key) => ['memory', 'USAGE', key, 'SAMPLES', '5'])).exec();
+  t.deepEqual([...new Set(types?.map(([, type]) => type))].sort(), ['string', ...COLLECTIONS].sort());
+  t.true(sizes?.every(([, bytes]) => Number.isInteger(bytes)));
+});
