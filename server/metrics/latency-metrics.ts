@@ -82,5 +82,7 @@ function listOf(reply: unknown): readonly unknown[] {
 /** The entries of a map. */
 function pairsOf(reply: unknown): (readonly unknown[])[] {
   const list = listOf(reply);
-  return Array.from({ length: list.length >> 1 }, (_, at) => list.slice(2 * at, 2 * at + 2));
+  const pairs: unknown[][] = [];
+  for (let at = 0; at < list.length; at += 2) pairs.push([list[at], list[at + 1]]);
+  return pairs;
 }

@@ -1,13 +1,17 @@
 /** The metrics of real nodes, beside those that Debian's redis_exporter makes of them. */
 import { spawn } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import { ask, infoField } from '../../../scripts/processes/ask.js';
 import { freePorts } from '../../../scripts/processes/ports.js';
+import { RedisServer } from '../../../scripts/processes/redis-server.js';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import { NodeClient } from '../../../server/dump-files/node-client.js';
 import { CARTWHEEL_ROWS } from '../../../server/metrics/cartwheel-rows.js';
 import { metricsText } from '../../../server/metrics/metrics.js';
 import type { Credentials } from '../../../server/status/ask-node.js';
+import { TestAuthority, tlsArgs } from '../certificates.js';
 import { READY_MS, runProgram, TestCluster } from '../processes.js';
 import { nameOf, readSamples, type Scraped } from './samples.js';
 
@@ -163,4 +167,24 @@ test.serial('a dead node shows as unreachable, with hints that wait for it and g
   await cluster.revive(2);
   await until('cartwheel_hints_pending', (hints) => hints === 0);
   await until('cartwheel_hints_delivered_total', (hints) => hints > 0);
+});
+
+test.serial('a node with a certificate tells when it ends', async (t) => {
+  const authority = await TestAuthority.make();
+  t.teardown(() => authority.close());
+  const files = await authority.issue('node', { days: 10 });
+  await cluster.restart(0, tlsArgs(Number(await freePorts(1)), authority, files));
+  const endS = Date.parse(new X509Certificate(readFileSync(files.cert)).validTo) / 1000;
+  t.is((await scrape()).values.get('cartwheel_tls_certificate_expiry_timestamp_seconds{link="clients"}'), endS);
+});
+
+test.serial('a cluster that follows a Redis has the metrics of a replica', async (t) => {
+  const redis = RedisServer.launch(Number(await freePorts(1)), cluster.folder, ['--repl-diskless-sync-delay', '0']);
+  t.teardown(() => redis.kill());
+  await redis.ready(READY_MS);
+  await ask(port, 'REPLICAOF', '127.0.0.1', `${redis.port}`, 'MERGE');
+  await until(`redis_master_link_up{master_host="127.0.0.1",master_port="${redis.port}"}`, (value) => value === 1);
+  const ofLink = ({ values }: Scraped) => [...values.keys()].filter((series) => series.includes('master_host')).sort();
+  t.deepEqual(ofLink(await scrape()), ofLink(await (await startExporter(t))()));
+  await ask(port, 'REPLICAOF', 'NO', 'ONE');
 });
