@@ -1,14 +1,17 @@
 import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { ask } from '../../../../scripts/processes/ask.js';
+import { waitUntil } from '../../../../scripts/processes/wait.js';
+import { READY_MS } from '../../../integration/processes.js';
 import { LiveServer } from '../../commands/live-server.js';
 
 test('INFO has the fields that the page on monitoring names', async (t) => {
-  const server = await LiveServer.start();
+  const server = await LiveServer.start({ dir: '.' });
   t.teardown(() => server.stop());
   const page = readFileSync('server/docs/monitoring.md', 'utf8');
-  const rows = [...page.matchAll(/^\| (`.*?) \| `INFO (\w+)`/gm)];
+  const rows = [...page.matchAll(/\| (`[^|]*?) in `INFO (\w+)`/g)];
   t.true(rows.length > 5);
+  await waitUntil('the disk is measured', READY_MS, () => server.server.disk.space !== undefined || 'not yet');
   for (const [, names = '', section = ''] of rows) {
     // A node without TLS has no certificate.
     if (section === 'tls') continue;
