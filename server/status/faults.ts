@@ -17,7 +17,7 @@ export function faultsOf(status: Facts): string[] {
   return findingsOf(status).map(([fault]) => fault);
 }
 
-/** What to do about each fault. */
+/** What to do about each fault. Commands stand between backticks. */
 export function remediesOf(status: Facts): string[] {
   return findingsOf(status).map(([, remedy]) => remedy);
 }
@@ -36,7 +36,7 @@ function findingsOf({ asked, askedState, state, nodes, differingKeyspaces, diffe
     findings.push([`keyspace ${name} is not the same on all nodes`, remedy]);
   }
   for (const { name } of differingUsers) {
-    const remedy = 'ACL SETUSER or ACL LOAD at one node makes it the same on all.';
+    const remedy = '`ACL SETUSER` or `ACL LOAD` at one node makes it the same on all.';
     findings.push([`user ${name} is not the same on all nodes`, remedy]);
   }
   return findings;
@@ -45,7 +45,7 @@ function findingsOf({ asked, askedState, state, nodes, differingKeyspaces, diffe
 function findingsOfNode({ id, host, port, reachable, answered, clock, troubles }: NodeStatus): Finding[] {
   const address = `${host}:${port}`;
   if (!reachable) {
-    const remedy = `Start it again: it gets what it has missed. If it is lost for good: CLUSTER FORGET ${id}`;
+    const remedy = `Start it again: it gets what it has missed. If it is lost for good: \`CLUSTER FORGET ${id}\``;
     return [[`${address} is down`, remedy]];
   }
   if (!answered) return [[`${address} does not answer`, 'It may lack processor time or memory. Read its log.']];

@@ -156,6 +156,8 @@ test.serial(
     const base = await basePort();
     const { child, printed, ended } = launchLocalCluster(t, ['--base-port', base, '--dir', folder]);
     await waitUntil('it says how to connect', READY_MS, () => printed().includes(`redis-cli -p ${base}`) || printed());
+    const [address = ''] = /http:\S+/.exec(printed()) ?? [];
+    t.regex(await (await fetch(address)).text(), /<title>Cartwheel/);
     t.is(await ask(base, 'SET', 'k', 'v'), 'OK');
     t.is(await ask(base + 2, 'GET', 'k'), 'v');
     t.is(statSync(join(folder, 'cluster-secret')).mode & 0o777, 0o600);

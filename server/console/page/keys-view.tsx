@@ -85,7 +85,8 @@ function KeyList({ place, db }: { place: Place; db: number }) {
     () => ask('keys', { db, prefix, type: place.type ?? '', cursor: pages.cursor }),
     [pages.cursor],
   );
-  const isExactListed = page.answer?.keys.some(({ key }) => key === prefix) === true;
+  // Among many keys a scan may take long to come to the one that somebody has typed.
+  const mayBeUnlisted = page.answer?.cursor !== '' && !page.answer?.keys.some(({ key }) => key === prefix);
   return (
     <>
       <Answered asked={page}>
@@ -117,7 +118,7 @@ function KeyList({ place, db }: { place: Place; db: number }) {
         )}
       </Answered>
       <Pager pages={pages} next={page.answer?.cursor} />
-      {prefix !== '' && !isExactListed && (
+      {prefix !== '' && mayBeUnlisted && (
         <p>
           <a href={linkToKey({ db, key: prefix }, place)}>
             Open the key <Name of={prefix} />

@@ -79,6 +79,11 @@ export function Table<Row>(props: { rows: readonly Row[]; columns: readonly Colu
   );
 }
 
+/** Commands stand between backticks, and one click selects them. */
+export function Advice({ text }: { text: string }) {
+  return <>{text.split('`').map((piece, at) => (at % 2 === 0 ? piece : <kbd>{piece}</kbd>))}</>;
+}
+
 /** What a client wrote. */
 export function Bytes({ of: { bytes, length } }: { of: Excerpt }) {
   return (

@@ -53,7 +53,7 @@ export function Ring({ status }: { status: StatusReport }) {
         </text>
       </svg>
       <figcaption>
-        <span>Outside each partition, inside each node's share.</span>
+        <span>The stripes are partitions, the arcs the nodes' shares.</span>
         {ring.moving.length > 0 && <span class="legend moving">{ring.moving.length} move</span>}
         {ring.short.length > 0 && <span class="legend short">{ring.short.length} lack a copy</span>}
       </figcaption>

@@ -5,7 +5,7 @@ import type { StatusReport } from '../../insight/status-report.js';
 import { bytesText, durationText } from '../../status/amounts.js';
 import type { TransferStatus } from '../../status/status-fields.js';
 import { nameOf } from './nodes.js';
-import { Bar, Card, countOf, NodeName, Quiet, timeText } from './parts.js';
+import { Advice, Bar, Card, countOf, NodeName, Quiet, timeText } from './parts.js';
 
 export function UnderWay({ status }: { status: StatusReport }) {
   const { nodes, views, transfers } = status;
@@ -18,7 +18,9 @@ export function UnderWay({ status }: { status: StatusReport }) {
       .map((transfer) => (
         <>
           {name(transfer.from)} → {name(transfer.to)} <Bar part={transfer.partitionsDone / transfer.partitions} />
-          <div class="quiet">{progressText(transfer)}</div>
+          <div class="quiet">
+            <Advice text={progressText(transfer)} />
+          </div>
         </>
       )),
     ...nodes.flatMap(({ id, reachable, catchesUp, unsettled, awaits, state, held }) => {
@@ -65,7 +67,7 @@ function progressText(transfer: TransferStatus): string {
   const { partitionsDone, partitions, keys, bytesPerSecond, etaSeconds, waitsSince, to } = transfer;
   const done = `${partitionsDone} of ${partitions} partitions, ${countOf(keys, 'key')}`;
   if (waitsSince !== null) {
-    return `${done}. It waits since ${timeText(waitsSince)}: start that node, or give it up with CLUSTER FORGET ${to}`;
+    return `${done}. It waits since ${timeText(waitsSince)}: start that node, or give it up with \`CLUSTER FORGET ${to}\``;
   }
   return `${done}, ${bytesText(bytesPerSecond)}/s${etaSeconds === null ? '' : `, ready in ${durationText(etaSeconds)}`}`;
 }

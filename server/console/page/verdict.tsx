@@ -4,7 +4,7 @@ import type { StatusReport } from '../../insight/status-report.js';
 import { countText } from '../../status/amounts.js';
 import type { Asked } from './ask.js';
 import { addressOf } from './nodes.js';
-import { countOf, timeText } from './parts.js';
+import { Advice, countOf, timeText } from './parts.js';
 
 const FAULTS_SHOWN = 3;
 
@@ -18,7 +18,7 @@ export function Verdict({ status: { answer, fault } }: { status: Asked<StatusRep
   if (answer.faults.length === 0) return <Banner kind="good" title="All is well" more={summaryOf(answer)} />;
   const lines = answer.faults.map((what, at) => (
     <li>
-      <b>{what}.</b> {answer.remedies[at]}
+      <b>{what}.</b> <Advice text={answer.remedies[at] ?? ''} />
     </li>
   ));
   const isWritable = answer.state === 'ok';

@@ -1,0 +1,263 @@
+/** The console in Chromium, as people use it. */
+import test from 'ava';
+import type { Redis } from 'ioredis';
+import type { Browser, Page } from 'playwright-core';
+import { openBrowser } from '../../../scripts/processes/browser.js';
+import { waitUntil } from '../../../scripts/processes/wait.js';
+import type { StatusReport } from '../../../server/insight/status-report.js';
+import { READY_MS } from '../processes.js';
+import { shown, shownCluster, tabOf, writeSiblings } from './shown-cluster.js';
+
+const HTML = '<img src=x onerror=alert(1)><script>alert(2)</script>';
+let browser: Browser;
+
+test.before(async () => {
+  browser = await openBrowser();
+});
+test.after.always(() => browser.close());
+
+function verdict(page: Page, text: string): Promise<void> {
+  return page.locator('.verdict', { hasText: text }).waitFor();
+}
+
+function open(page: Page, view: string): Promise<void> {
+  return page.getByRole('navigation').getByRole('link', { name: view }).click();
+}
+
+async function siblingsOf(client: Redis, key: string): Promise<string[]> {
+  const [, values] = (await client.callBuffer('GET', key, 'CONTEXT')) as [Buffer, Buffer[]];
+  return values.map((value) => value.toString('latin1')).sort();
+}
+
+async function logIn(page: Page, user: string, password: string): Promise<void> {
+  await page.getByLabel('User').fill(user);
+  await page.getByLabel('Password').fill(password);
+  await page.getByRole('button', { name: 'Log in' }).click();
+}
+
+function isWiderThanScreen(page: Page): Promise<unknown> {
+  return page.evaluate('document.documentElement.scrollWidth > innerWidth');
+}
+
+test.serial('a node is killed and comes back, a fourth joins, and the page tells of each', async (t) => {
+  const { cluster, consolePorts, address, client } = await shownCluster(t, 3);
+  const page = await tabOf(t, browser);
+  await page.goto(address);
+  await verdict(page, 'All is well');
+  await shown(page, 'Who reaches whom', 'Each node reaches all others');
+  const dead = `127.0.0.1:${cluster.node(2).port}`;
+
+  await cluster.node(2).kill();
+  await verdict(page, `${dead} is down. Start it again`);
+  await client.mset('a', 1, 'b', 2, 'c', 3);
+  await shown(page, 'Under way', new RegExp(`${dead} has missed \\d+ writes`));
+  await shown(page, 'Who reaches whom', `Nobody who answers reaches ${dead}`);
+  await shown(page, 'Ring', '256 lack a copy');
+  t.is(await page.locator('.ring .owner.down').count(), 1);
+
+  await cluster.revive(2);
+  await verdict(page, 'All is well');
+  await shown(page, 'Under way', 'No transfers, no hints');
+
+  const fourth = await cluster.join();
+  await shown(page, 'Ring', '4 nodes');
+  await shown(page, 'Nodes', new RegExp(`:${fourth.port}up25.0 %192`));
+
+  await client.config('SET', 'slowlog-max-len', '64');
+  await open(page, 'Load');
+  await shown(page, 'What happened', `${dead}went down`);
+  await shown(page, 'What happened', `:${fourth.port}joined`);
+  await shown(page, 'What happened', 'was changed slowlog-max-len');
+  await shown(page, 'Commands', 'MSET1');
+  await shown(page, 'Memory', /MB of .* [MGT]B/);
+  await page.getByRole('link', { name: 'MSET' }).click();
+  await shown(page, 'Latency', 'p99.9');
+  t.is(await page.getByLabel('command').inputValue(), 'mset');
+
+  await cluster.node(0).kill();
+  await verdict(page, 'This node does not answer');
+  await page.getByRole('link', { name: `127.0.0.1:${consolePorts[1]}` }).click();
+  await verdict(page, `127.0.0.1:${cluster.node(0).port} is down`);
+});
+
+test.serial('two siblings are merged by hand, and a value written meanwhile stays', async (t) => {
+  const { address, client } = await shownCluster(t, 3);
+  await writeSiblings(client, 'cart:42', ['milk,bread', 'milk,eggs']);
+  await client.set('other', 'x');
+  const page = await tabOf(t, browser);
+  await page.goto(address);
+  await open(page, 'Keys');
+  await page.getByLabel('prefix').fill('cart:');
+  await page.keyboard.press('Enter');
+  await page.locator('.key-list', { hasText: /^cart:42string$/ }).click();
+  await shown(page, 'cart:42', '2 siblings');
+  t.deepEqual((await page.locator('.siblings pre').allTextContents()).sort(), ['milk,bread', 'milk,eggs']);
+  t.is(await page.getByRole('row', { name: /primary/ }).count(), 3);
+
+  await page.getByLabel('Merged value').fill('milk,bread,eggs');
+  const [seenByOther] = (await client.call('GET', 'cart:42', 'CONTEXT')) as [string];
+  await client.call('SET', 'cart:42', 'tea', 'CONTEXT', seenByOther);
+  await page.getByRole('button', { name: 'Replace these 2' }).click();
+  await shown(page, 'cart:42', 'Your value is written');
+  t.deepEqual(await siblingsOf(client, 'cart:42'), ['milk,bread,eggs', 'tea']);
+
+  await page.getByLabel('Merged value').fill('Tee für alle');
+  await page.getByRole('button', { name: 'Replace these 2' }).click();
+  await page.locator('pre', { hasText: 'Tee für alle' }).waitFor();
+  t.is(await client.get('cart:42'), 'Tee für alle');
+  t.is((await siblingsOf(client, 'cart:42')).length, 1);
+
+  await writeSiblings(client, 'raw', [Buffer.from('\0\xff\r\n\\', 'latin1'), 'plain']);
+  await page.goto(`${address}#view=keys&key=raw`);
+  await page.locator('.siblings > div', { hasText: '\\x00' }).getByRole('button').click();
+  await page.getByRole('button', { name: 'Replace these 2' }).click();
+  await shown(page, 'raw', 'Your value is written');
+  t.deepEqual(await siblingsOf(client, 'raw'), ['\0\xff\r\n\\']);
+});
+
+test.serial('HTML that clients wrote is text in every view, on a phone too', async (t) => {
+  const { address, client } = await shownCluster(t, 1, '--slowlog-log-slower-than', '0', '--slowlog-max-len', '1000');
+  await client.set(`string${HTML}`, HTML);
+  await client.hset(`hash${HTML}`, HTML, HTML);
+  await client.rpush(`list${HTML}`, HTML);
+  await client.sadd(`set${HTML}`, HTML);
+  await client.zadd(`zset${HTML}`, 1, HTML);
+  await client.xadd(`stream${HTML}`, '1-1', HTML, HTML);
+  await client.xgroup('CREATE', `stream${HTML}`, HTML, '0');
+  await client.xreadgroup('GROUP', HTML, HTML, 'STREAMS', `stream${HTML}`, '>');
+  const worker = client.duplicate();
+  worker.blpop(`empty${HTML}`, 0).catch(() => undefined);
+  t.teardown(() => worker.disconnect());
+  const page = await tabOf(t, browser, 360);
+  const isHarmless = async (): Promise<void> => {
+    t.is(await page.locator('main :is(img, script)').count(), 0);
+    t.false(await isWiderThanScreen(page));
+  };
+  await page.goto(`${address}#view=load`);
+  await shown(page, 'Slow requests', HTML);
+  await isHarmless();
+  await open(page, 'Queues');
+  await shown(page, 'Queues', `list${HTML}list10`);
+  await shown(page, 'Queues', `empty${HTML}list01`);
+  await shown(page, 'Groups of consumers', `stream${HTML}${HTML}1011-1`);
+  await isHarmless();
+  await open(page, 'Hot & big');
+  await shown(page, 'Big keys', `hash${HTML}`);
+  await waitUntil('the key is hot', READY_MS, async () => {
+    await Promise.all(Array.from({ length: 200 }, () => client.get(`string${HTML}`)));
+    return (await page.locator('.card').first().textContent())?.includes(`string${HTML}`) || 'it is not shown';
+  });
+  await isHarmless();
+  for (const type of ['string', 'hash', 'list', 'set', 'zset', 'stream']) {
+    await open(page, 'Keys');
+    await page.getByRole('link', { name: `${type}${HTML} ${type}`, exact: true }).click();
+    await page.locator(':is(pre, td)', { hasText: HTML }).first().waitFor();
+    await shown(page, 'Replicas', 'all hold the same');
+    await isHarmless();
+  }
+});
+
+test.serial('keys and elements come a page at a time', async (t) => {
+  const { address, client } = await shownCluster(t, 1);
+  await client.select(3);
+  const keys = Array.from({ length: 130 }, (_, at) => `a*:${at}`);
+  await client.mset([...keys, 'ab:not-this'].flatMap((key) => [key, 'v']));
+  await client.rpush('jobs', ...keys);
+  const page = await tabOf(t, browser);
+  await page.goto(`${address}#view=keys&db=3&prefix=a*`);
+  const seen: string[] = [];
+  for (let number = 1; ; number++) {
+    await page.locator('.card', { hasText: `page ${number}`, hasNotText: 'Asking' }).waitFor();
+    seen.push(...(await page.locator('.key-list bdi').allTextContents()));
+    if (await page.getByRole('button', { name: 'Next' }).isDisabled()) break;
+    await page.getByRole('button', { name: 'Next' }).click();
+  }
+  t.deepEqual(seen.sort(), keys.toSorted());
+  await page.goto(`${address}#view=keys&db=3&type=list&key=jobs`);
+  await shown(page, 'jobs', '49a*:49');
+  await page.locator('.stack').getByRole('button', { name: 'Next' }).click();
+  await shown(page, 'jobs', 'element50a*:50');
+  await page.locator('.stack').getByRole('button', { name: 'Previous' }).click();
+  await shown(page, 'jobs', 'element0a*:0');
+});
+
+test.serial('users see and do what they may, and one without rights sees nothing', async (t) => {
+  const { cluster, address, client } = await shownCluster(t, 1);
+  await client.set('secret:plan', 'dominate');
+  await writeSiblings(client, 'cart:1', ['one', 'two']);
+  await client.call('ACL', 'SETUSER', 'nobody', 'on', '>pw');
+  await client.call('ACL', 'SETUSER', 'reader', 'on', '>pw', '~cart:*', '+@read');
+  await client.config('SET', 'requirepass', 'sesame');
+  const page = await tabOf(t, browser);
+  const bodies: Promise<string>[] = [];
+  page.on('response', (response) => bodies.push(response.text().catch(() => '')));
+  await page.goto(address);
+  await logIn(page, 'nobody', 'wrong');
+  await page.getByText('Wrong user or password').waitFor();
+
+  await logIn(page, 'nobody', 'pw');
+  await verdict(page, 'may not see');
+  for (const view of ['cluster', 'load', 'top', 'queues', 'keys', 'keys&key=cart:1']) {
+    await page.goto(`${address}#view=${view}`);
+    await page.locator('main', { hasText: 'NOPERM', hasNotText: 'Asking' }).waitFor();
+  }
+  t.notRegex((await Promise.all(bodies)).join(), new RegExp(`secret:|cart:1|:${cluster.node(0).port}\\b`));
+  await page.getByRole('button', { name: 'Log out' }).click();
+
+  await logIn(page, 'reader', 'pw');
+  await shown(page, 'cart:1', "They can't be merged here");
+  await page.locator('.key-list', { hasText: /^cart:1string$/ }).waitFor();
+  await page.goto(`${address}#view=keys&key=secret:plan`);
+  await shown(page, 'secret:plan', 'NOPERM');
+  t.notRegex((await Promise.all(bodies)).join(), /dominate/);
+
+  await client.call('ACL', 'DELUSER', 'reader');
+  await page.getByRole('button', { name: 'Read again' }).click();
+  await page.getByText('Your login has ended').waitFor();
+});
+
+test.serial('a page of another site makes the node do nothing, also under a name that leads here', async (t) => {
+  const { consolePorts, address, client } = await shownCluster(t, 1);
+  const page = await browser.newPage();
+  t.teardown(() => page.close());
+  const post = (to: string, mode: string) =>
+    page.evaluate(`fetch('${to}api/login', { method: 'POST', mode: '${mode}', body: '{}',
+      headers: { 'content-type': 'application/json' } }).then(({ status }) => status, () => 'failed')`);
+  // The other site serves a page, and then lets its name lead to the node.
+  const other = `http://other.test:${consolePorts[0]}/`;
+  await page.route(`${other}blank`, (route) => route.fulfill({ contentType: 'text/html', body: '<p>other</p>' }));
+  await page.goto(`${other}blank`);
+  t.is(await post(other, 'cors'), 403);
+  t.is(await post(address, 'cors'), 'failed');
+  await post(address, 'no-cors');
+  t.notRegex(String(await client.client('LIST')), /name=console/);
+  await client.config('SET', 'console-hosts', 'other.test');
+  t.is(await post(other, 'cors'), 200);
+  t.regex(String(await client.client('LIST')), /name=console/);
+});
+
+test.serial('a hundred nodes in three zones fit on a phone, and those that are down come first', async (t) => {
+  const { address, client } = await shownCluster(t, 1);
+  const one = JSON.parse(String(await client.call('DYNAMO', 'STATUS'))) as StatusReport;
+  const down = ['n50', 'n60', 'n70', 'n80', 'n90'];
+  const nodes = Array.from({ length: 100 }, (_, at) => ({
+    ...one.nodes[0],
+    ...{ id: `n${at}`, host: `10.0.0.${at}`, zone: `zone-${at % 3}`, share: 0.01, reachable: !down.includes(`n${at}`) },
+  }));
+  const view = { ...one.views[one.askedId], unreached: down };
+  const status: StatusReport = {
+    ...one,
+    ...{ nodes, partitions: 4096, faults: down.map((id) => `${id} is down`), remedies: down.map(() => 'Start it.') },
+    ring: { owners: Array.from({ length: 4096 }, (_, partition) => (partition * 37) % 100), moving: [], short: [] },
+    views: Object.fromEntries(nodes.filter(({ reachable }) => reachable).map(({ id }) => [id, view])),
+  };
+  const page = await tabOf(t, browser, 360);
+  await page.route('**/api/status', (route) => route.fulfill({ json: status }));
+  await page.goto(address);
+  await shown(page, 'Ring', '95 of 100 up');
+  await verdict(page, '2 more');
+  t.is(await page.locator('.ring .owner').count(), 100);
+  t.deepEqual(await page.locator('.zones text').allTextContents(), ['zone-0', 'zone-1', 'zone-2']);
+  t.regex((await page.locator('.table tbody tr').first().textContent()) ?? '', /^10\.0\.0\.50:\d+down/);
+  t.false(await isWiderThanScreen(page));
+});

@@ -1,0 +1,198 @@
+/** The console's port, asked without a browser. */
+import { once } from 'node:events';
+import { request } from 'node:http';
+import { get as getSecurely } from 'node:https';
+import { connect } from 'node:net';
+import test from 'ava';
+import { NODE_PROGRAM, nodeFlags } from '../../../scripts/processes/node-start.js';
+import { freePorts } from '../../../scripts/processes/ports.js';
+import { removeFolder } from '../../../scripts/processes/remove-folder.js';
+import { waitUntil } from '../../../scripts/processes/wait.js';
+import type { ElementPage, KeyView, Welcome } from '../../../server/console/api-fields.js';
+import { SOCKETS_MAX, VISITS_MAX } from '../../../server/console/limits.js';
+import { shown, TestAuthority, tlsArgs } from '../certificates.js';
+import { launchLine } from '../launched.js';
+import { READY_MS, STOP_MS, temporaryFolder } from '../processes.js';
+import { shownCluster, writeSiblings } from './shown-cluster.js';
+
+type Headers = Readonly<Record<string, string>>;
+
+/** With a body it is a POST of JSON. */
+function asked(url: string, body?: unknown, headers: Headers = {}): Promise<{ status: number; text: string }> {
+  const post = body === undefined ? {} : { method: 'POST' };
+  return new Promise((resolve, reject) => {
+    const options = { ...post, agent: false, headers: { 'content-type': 'application/json', ...headers } };
+    request(url, options, async (response) => {
+      resolve({ status: response.statusCode ?? 0, text: Buffer.concat(await response.toArray()).toString() });
+    })
+      .on('error', reject)
+      .end(typeof body === 'string' ? body : JSON.stringify(body));
+  });
+}
+
+async function loggedIn(address: string, credentials = {}) {
+  const { token } = JSON.parse((await asked(`${address}api/login`, credentials)).text) as Welcome;
+  return (name: string, body: unknown = {}, headers: Headers = {}) =>
+    asked(`${address}api/${name}`, body, { authorization: `Bearer ${token}`, ...headers });
+}
+
+function basic(user: string, password: string): Headers {
+  return { authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}` };
+}
+
+test.serial('without a password only this machine is served, and no other site', async (t) => {
+  const { address, client } = await shownCluster(t, 1);
+  const api = await loggedIn(address);
+  const statusWith = async (headers: Headers) => [
+    (await asked(`${address}api/login`, {}, headers)).status,
+    (await asked(`${address}metrics`, undefined, headers)).status,
+  ];
+  t.deepEqual(await statusWith({ host: 'localhost:1' }), [200, 200]);
+  t.deepEqual(await statusWith({ host: '[::1]:1', origin: 'http://[::1]:1' }), [200, 200]);
+  const refused: Headers[] = [
+    { 'x-forwarded-for': '192.0.2.1' },
+    { host: 'other.test' },
+    { origin: 'http://127.0.0.1:1' },
+    { origin: 'null' },
+    { 'sec-fetch-site': 'same-site' },
+  ];
+  for (const headers of refused) t.deepEqual(await statusWith(headers), [403, 403], JSON.stringify(headers));
+  t.is((await api('status', {}, { 'sec-fetch-site': 'cross-site' })).status, 403);
+  t.is((await api('status', {}, { 'content-type': 'text/plain' })).status, 415);
+  await client.config('SET', 'protected-mode', 'no');
+  t.deepEqual(await statusWith({ 'x-forwarded-for': '192.0.2.1' }), [200, 200]);
+});
+
+test.serial('with a password the page and the metrics ask for it, and failures count as those of AUTH', async (t) => {
+  const { address, client } = await shownCluster(t, 1);
+  await writeSiblings(client, 'cart', ['a', 'b']);
+  await client.call('ACL', 'SETUSER', 'watcher', 'on', '>p:ä', '+info');
+  await client.call('ACL', 'SETUSER', 'reader', 'on', '>pw', '~*', '+@read');
+  await client.config('SET', 'requirepass', 'sesame');
+  t.is((await asked(`${address}metrics`)).status, 401);
+  t.is((await asked(`${address}metrics`, undefined, basic('watcher', 'wrong'))).status, 401);
+  t.regex((await asked(`${address}metrics`, undefined, basic('watcher', 'p:ä'))).text, /^redis_up 1$/m);
+  t.is((await asked(`${address}api/login`, {})).status, 401);
+  t.is((await asked(`${address}api/status`, {})).status, 401);
+  t.regex(await client.info('stats'), /^acl_access_denied_auth:1\r$/m);
+  t.regex(String(await client.call('ACL', 'LOG')), /watcher.* addr=127\.0\.0\.1:\d+ /);
+
+  const api = await loggedIn(address, { user: 'reader', password: 'pw' });
+  const [token] = (await client.call('GET', 'cart', 'CONTEXT')) as [string];
+  t.is((await api('merge', { db: 0, key: 'cart', token, value: 'mine' })).status, 403);
+  // It may not SELECT, and is not shown database 0 in its place.
+  t.is((await api('key', { db: 1, key: 'cart' })).status, 403);
+  t.is((await api('key', { db: 0, key: 'cart' })).status, 200);
+  await api('logout');
+  t.is((await api('key', { db: 0, key: 'cart' })).status, 401);
+});
+
+test.serial('bad requests get a reason, and the login goes on', async (t) => {
+  const { address, client } = await shownCluster(t, 1);
+  await client.set('k', 'v');
+  const api = await loggedIn(address);
+  const cases: [name: string, body: unknown, status: number, reason: RegExp][] = [
+    ['key', '{', 400, /no JSON/],
+    ['key', 'null', 400, /'db' must be a whole number/],
+    ['key', { db: -1, key: 'k' }, 400, /'db'/],
+    ['key', { db: 0, key: '€' }, 400, /one char a byte/],
+    ['key', { db: 9999, key: 'k' }, 502, /out of range/],
+    ['keys', { db: 0, prefix: '', type: '', cursor: 'x' }, 502, /invalid cursor/],
+    ['elements', { db: 0, key: 'k', type: 'constructor', cursor: '' }, 400, /no elements/],
+    ['elements', { db: 0, key: 'k', type: 'hash', cursor: '' }, 502, /WRONGTYPE/],
+    ['merge', { db: 0, key: 'k', token: 'x', value: 'w' }, 502, /BADCONTEXT/],
+    ['groups', { streams: [{ db: 0, key: 'k' }, 1] }, 400, /'db'/],
+    ['constructor', {}, 404, /no such question/],
+    ['login', { user: 'x'.repeat(20_000) }, 413, /at most/],
+  ];
+  for (const [name, body, status, reason] of cases) {
+    const answer = await api(name, body);
+    t.is(answer.status, status, `${name}: ${answer.text}`);
+    t.regex(answer.text, reason);
+  }
+  t.is((await asked(`${address}api/status`)).status, 405);
+  t.is((await asked(`${address}%2e%2e/package.json`)).status, 404);
+  t.like(JSON.parse((await api('key', { db: 0, key: 'k' })).text), { siblings: [{ bytes: 'v' }] });
+});
+
+test.serial('long values are cut, every element is on one page, and a merge keeps the expiry', async (t) => {
+  const { address, client } = await shownCluster(t, 1, '--value-max-len', '4mb');
+  const api = await loggedIn(address);
+  const viewOf = async (key: string) => JSON.parse((await api('key', { db: 0, key })).text) as KeyView;
+  await client.set('long', 'x'.repeat(3_000_000));
+  t.like(await viewOf('long'), { length: 3_000_000, token: null, siblings: [{ bytes: 'x'.repeat(2048) }] });
+  await writeSiblings(client, 'uneven', ['x'.repeat(3_000_000), 'short']);
+  t.is((await viewOf('uneven')).token, null);
+
+  const names = Array.from({ length: 700 }, (_, at) => `e${at}`);
+  await client.hset('hash', ...names.flatMap((name) => [name, 'v']));
+  await client.sadd('set', names);
+  await client.rpush('list', ...names);
+  await client.zadd('zset', ...names.flatMap((name) => [1, name]));
+  await Promise.all(names.map((name) => client.xadd('stream', '*', name, 'v')));
+  for (const type of ['hash', 'set', 'list', 'zset', 'stream']) {
+    t.like(await viewOf(type), { type, length: names.length });
+    const seen: string[] = [];
+    let cursor = '';
+    do {
+      const page = JSON.parse((await api('elements', { db: 0, key: type, type, cursor })).text) as ElementPage;
+      t.true(page.rows.length < names.length / 2);
+      seen.push(...page.rows.flat().flatMap(({ bytes }) => (bytes.startsWith('e') ? bytes : [])));
+      cursor = page.cursor;
+    } while (cursor !== '');
+    t.deepEqual(seen.sort(), names.toSorted(), type);
+  }
+
+  await client.set('session', 'a', 'EX', 1000);
+  await api('merge', { db: 0, key: 'session', token: (await viewOf('session')).token, value: 'b' });
+  t.is(await client.get('session'), 'b');
+  t.true((await client.ttl('session')) > 0);
+});
+
+test.serial('many logins and silent connections keep nobody out, and do not hold up a stop', async (t) => {
+  const { cluster, consolePorts, address, client } = await shownCluster(t, 1);
+  const first = await loggedIn(address);
+  for (let count = 0; count < VISITS_MAX; count++) await loggedIn(address);
+  t.is((await first('status')).status, 401);
+  await waitUntil('the first has no connections', READY_MS, async () => {
+    const list = String(await client.client('LIST'));
+    return list.match(/name=console/g)?.length === 2 * VISITS_MAX || list;
+  });
+  const silent = Array.from({ length: SOCKETS_MAX + 10 }, () => connect(consolePorts[0], '127.0.0.1').resume());
+  for (const socket of silent) socket.on('error', () => undefined);
+  await Promise.any(silent.map((socket) => once(socket, 'close')));
+  t.is((await (await loggedIn(address))('status')).status, 200);
+  client.disconnect();
+  t.is((await cluster.node(0).stop(STOP_MS, () => undefined))?.code, 0);
+});
+
+test.serial(
+  'the console takes connections as the ports for clients do: with certificates, and without TLS only if they do',
+  async (t) => {
+    const authority = await TestAuthority.make();
+    const folder = temporaryFolder();
+    t.teardown(() => {
+      authority.close();
+      removeFolder(folder);
+    });
+    const [own, browsers] = [await authority.issue('node'), await authority.issue('browser')];
+    for (const takesPlain of [true, false]) {
+      const [port, tlsPort, consolePort] = await freePorts(3);
+      const ports = ['--port', takesPlain ? port : 0, '--peer-port', 0, '--console-port', consolePort];
+      const args = [...ports, '--dir', `${folder}/${port}`, ...tlsArgs(tlsPort, authority, own)];
+      const { printed } = launchLine(t, [process.execPath, ...nodeFlags(), NODE_PROGRAM, ...args].join(' '));
+      await waitUntil('it is ready', READY_MS, () => printed().includes('ready to accept') || printed());
+      const secure = (files?: typeof own) =>
+        new Promise((resolve) => {
+          const options = { ...shown(authority, files), agent: false };
+          getSecurely(`https://127.0.0.1:${consolePort}/metrics`, options, (response) =>
+            resolve(response.resume().statusCode),
+          ).on('error', () => resolve('refused'));
+        });
+      t.is(await secure(browsers), 200);
+      t.is(await secure(), 'refused');
+      const plain = await asked(`http://127.0.0.1:${consolePort}/metrics`).catch(() => undefined);
+      t.is(plain?.status, takesPlain ? 200 : undefined);
+    }
+  },
+);
