@@ -1,8 +1,10 @@
 /** The console in Chromium, as people use it. */
+import { createServer } from 'node:http';
 import test from 'ava';
 import type { Redis } from 'ioredis';
 import type { Browser, Page } from 'playwright-core';
 import { openBrowser } from '../../../scripts/processes/browser.js';
+import { freePorts } from '../../../scripts/processes/ports.js';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import type { StatusReport } from '../../../server/insight/status-report.js';
 import { READY_MS } from '../processes.js';
@@ -218,21 +220,26 @@ test.serial('users see and do what they may, and one without rights sees nothing
 
 test.serial('a page of another site makes the node do nothing, also under a name that leads here', async (t) => {
   const { consolePorts, address, client } = await shownCluster(t, 1);
+  const [port] = await freePorts(1);
+  const site = createServer((_request, response) => response.end('another site')).listen(port, '127.0.0.1');
   const page = await browser.newPage();
-  t.teardown(() => page.close());
-  const post = (to: string, mode: string) =>
-    page.evaluate(`fetch('${to}api/login', { method: 'POST', mode: '${mode}', body: '{}',
-      headers: { 'content-type': 'application/json' } }).then(({ status }) => status, () => 'failed')`);
-  // The other site serves a page, and then lets its name lead to the node.
-  const other = `http://other.test:${consolePorts[0]}/`;
-  await page.route(`${other}blank`, (route) => route.fulfill({ contentType: 'text/html', body: '<p>other</p>' }));
-  await page.goto(`${other}blank`);
-  t.is(await post(other, 'cors'), 403);
-  t.is(await post(address, 'cors'), 'failed');
-  await post(address, 'no-cors');
+  t.teardown(async () => {
+    await page.close();
+    site.close();
+  });
+  await page.goto(`http://127.0.0.1:${port}/`);
+  const post = (mode: string) =>
+    page.evaluate(`fetch('${address}api/login', { method: 'POST', mode: '${mode}', body: '{}',
+      headers: { 'content-type': 'application/json' } }).then(({ type }) => type, () => 'failed')`);
+  t.is(await post('cors'), 'failed');
+  // The browser sends this one, and only hides the answer.
+  await post('no-cors');
+  await page.goto(`http://other.test:${consolePorts[0]}/`);
+  await page.getByText('add this name to console-hosts').waitFor({ timeout: READY_MS });
   t.notRegex(String(await client.client('LIST')), /name=console/);
   await client.config('SET', 'console-hosts', 'other.test');
-  t.is(await post(other, 'cors'), 200);
+  await page.reload();
+  await page.getByText('All is well').waitFor({ timeout: READY_MS });
   t.regex(String(await client.client('LIST')), /name=console/);
 });
 
