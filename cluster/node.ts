@@ -108,6 +108,7 @@ import { LinkWatch } from './wire/link-watch.js';
 import { Peer } from './wire/peer.js';
 import { PeerService } from './wire/peer-service.js';
 import { QUERY_KIND, Queries } from './wire/queries.js';
+import { knowsArrays } from './wire/versions.js';
 
 const OBJECTS_A_FRAME = 4;
 
@@ -170,6 +171,7 @@ export class ClusterNode {
   /** What other nodes can ask this one. */
   readonly queries = new Queries();
   readonly #world: World;
+  readonly #upgrade: Upgrade;
   readonly #store: Store;
   readonly #heldBack: HeldBackStore | undefined;
   readonly #together: AskedTogether;
@@ -276,6 +278,7 @@ export class ClusterNode {
       news: tellingTime(hybridClock, () => identity.markAlive()),
     };
     this.membership = membership;
+    this.#upgrade = upgrade;
     this.#identity = identity;
     const watch = new LinkWatch(world, options.requestTimeoutMs);
     this.peers = new Peers(
@@ -596,6 +599,11 @@ export class ClusterNode {
   /** How many replicas hold what a session wrote last; see `heldWrites`. `isSafe`: on their disks. Never rejects. */
   heldWrites(session: Session, wait: Omit<HeldWait, 'makeSafe'>, isSafe: boolean): Promise<number | Failure> {
     return heldWrites(this.#coordination, session, { ...wait, makeSafe: isSafe ? this.#safeCopies.make : undefined });
+  }
+
+  /** Why no array may be made now; undefined: one may. */
+  hindranceToArrays(): string | undefined {
+    return this.#upgrade.hindrance(this.peers.values(), knowsArrays);
   }
 
   /** Whether this node was away, and may still lack writes that it missed. */

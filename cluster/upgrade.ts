@@ -14,6 +14,7 @@ import type { Log } from './ports/log.js';
 import { type Store, StoreError } from './ports/store.js';
 import { DISK_FORMAT, DISK_FORMAT_MIN, STORAGE_KIND, storageKey } from './storage/layout.js';
 import { readRow, writeRows } from './storage/store-calls.js';
+import type { Peer } from './wire/peer.js';
 import { VERSION_MAX, VERSION_MIN } from './wire/versions.js';
 
 const FORMAT_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'format');
@@ -70,6 +71,22 @@ export class Upgrade {
     peers.onAdded((peer) => peer.onReachableChange(look));
     peers.onRemoved(look);
     look();
+  }
+
+  /**
+   * What keeps clients from storing something that only some versions know; undefined: nothing. The upgrade to such a version must be over, so that
+   * no node goes back. A node that has joined since, and has not met all others, takes the word of those that it has met.
+   */
+  hindrance(peers: Iterable<Peer>, knows: (version: number) => boolean): string | undefined {
+    if (knows(this.#versionMin)) return undefined;
+    if (!knows(this.#versionMax)) return `this node has protocol-version-max ${this.#versionMax}`;
+    const all = [...peers];
+    const nameOf = ({ address }: Peer): string => `the node ${address.host}:${address.port}`;
+    const older = all.find((peer) => !knows(peer.version() ?? VERSION_MAX));
+    if (older !== undefined) return `${nameOf(older)} runs an older version`;
+    if (all.some((peer) => knows(peer.versionMin()))) return undefined;
+    const away = all.find((peer) => !peer.reachable());
+    return away && `${nameOf(away)} can't be reached, and may run an older version`;
   }
 
   #end(): void {

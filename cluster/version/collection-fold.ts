@@ -1,5 +1,6 @@
 /** What collections among the siblings of an object come to. */
 import {
+  ARRAY_CURSOR,
   type Collection,
   decodeCollection,
   decodeSeen,
@@ -37,7 +38,7 @@ export function foldCollections(
     else beside.push(sibling);
   }
   if (merged === undefined) return others;
-  const isEmpty = merged.elements.length === 0;
+  const isEmpty = hasNothing(merged);
   const { kind, ...plain } = first;
   const folded: FoldedSibling = isEmpty
     ? { ...plain, tombstone: true, expiryMs: 0, value: encodeSeen(merged.clock) }
@@ -45,6 +46,11 @@ export function foldCollections(
   // A deletion takes what it has seen, and does not hide what it has not, however new it is.
   const standing = isEmpty ? others : others.filter(({ tombstone, value }) => !tombstone || value.length === 0);
   return inOrder([...standing, folded, ...beside]);
+}
+
+/** Two sides may each delete a part of an array, and both keep its cursor. */
+function hasNothing({ type, elements }: Collection): boolean {
+  return elements.every(({ name }) => type === 'array' && name === ARRAY_CURSOR);
 }
 
 /** What the deletions of collections among these values have seen together. */

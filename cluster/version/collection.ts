@@ -1,6 +1,6 @@
 /**
- * A collection as the value of a sibling: a hash, a set, a sorted set, a list or a stream with all its elements. Each element has the dot of its
- * last write, and the collection a clock of all writes that it has seen. So collections that were changed at several nodes at once
+ * A collection as the value of a sibling: a hash, a set, a sorted set, a list, a stream or an array with all its elements. Each element has the dot of
+ * its last write, and the collection a clock of all writes that it has seen. So collections that were changed at several nodes at once
  * merge: an element that one side lacks was removed there if that side's clock has seen it, and is new otherwise.
  *
  * ```
@@ -23,11 +23,14 @@ import { decodeSums, encodeSums, mergeSums, type Sums, withoutRemoved } from './
 import { readU32, readU64, writeU32, writeU64 } from './words.js';
 
 /** Append-only. */
-export const TYPES = ['hash', 'set', 'zset', 'list', 'stream'] as const;
+export const TYPES = ['hash', 'set', 'zset', 'list', 'stream', 'array'] as const;
 export type CollectionType = (typeof TYPES)[number];
 
 /** With this the names of a stream's entries begin. */
 export const STREAM_ENTRY = 'e';
+
+/** The name of the element that says where an array inserts next. The others are named by their indexes, which are lower. */
+export const ARRAY_CURSOR = '\xff'.repeat(8);
 
 export interface Element {
   /** Binary string. No other element of the collection has it. */

@@ -59,6 +59,8 @@ export interface PeerIdentity {
   readonly actor: ActorId;
   /** The highest version that both sides speak. */
   readonly version: number;
+  /** The lowest that the other side speaks. */
+  readonly versionMin: number;
 }
 
 /** What to do after a frame of the handshake. */
@@ -196,7 +198,7 @@ function readGreeting(party: Party, body: Buffer): Greeting | (HandshakeStep & {
   }
   const nodeId = bytes.toString('hex', NODE_ID_AT, NODE_ID_AT + NODE_ID_BYTES) as NodeId;
   if (nodeId === party.nodeId) return refuse('self', `both sides are node ${nodeId}`);
-  return { bytes, identity: { nodeId, actor: readActor(bytes, ACTOR_AT), version } };
+  return { bytes, identity: { nodeId, actor: readActor(bytes, ACTOR_AT), version, versionMin } };
 }
 
 /** A process has only one cluster, so its id is not hashed again for each link. */

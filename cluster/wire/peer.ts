@@ -155,6 +155,11 @@ export class Peer implements ConnectionOwner, WatchedLink {
     return this.identity?.version;
   }
 
+  /** The lowest version that it spoke when the last link began. */
+  versionMin(): number {
+    return this.identity?.versionMin ?? VERSION_MIN;
+  }
+
   /** Whether `put` may ask the peer to compare. */
   comparesPuts(): boolean {
     return comparesPuts(this.identity?.version ?? VERSION_MIN);

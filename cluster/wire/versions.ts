@@ -4,7 +4,7 @@
 import type { CollectionType } from '../version/collection.js';
 
 export const VERSION_MIN = 5;
-export const VERSION_MAX = 10;
+export const VERSION_MAX = 11;
 
 /** A node of version 5 closes a link on which it is asked for a database from this one on. */
 const DATABASES_OF_VERSION_5 = 16;
@@ -52,6 +52,11 @@ export function knowsRuns(version: number, type: CollectionType): boolean {
 /** Whether a node that speaks `version` says who leads, and heeds it. */
 export function knowsLeads(version: number): boolean {
   return version > 9;
+}
+
+/** Whether a node that speaks `version` takes collections of the type `array`. Others close the link. */
+export function knowsArrays(version: number): boolean {
+  return version > 10;
 }
 
 /** Whether a node that speaks `version` has the stored database, or knows elements. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { RawConnection } from '../../test/commands/raw-connection.js';
 import type { ModelName } from '../../test/commands/recorded/recorded-family.js';
 import { pipelineOf } from '../../test/commands/request.js';
-import { FILLING, QUESTIONS, type Saved, savedPath } from '../../test/commands/saved/saved-values.js';
+import { FILLING, questionsTo, type Saved, savedPath } from '../../test/commands/saved/saved-values.js';
 import { ask } from '../processes/ask.js';
 
 const BULK = /^\$\d+\r\n(.*)\r\n$/s;
@@ -25,7 +25,7 @@ export async function recordSavedFile(model: ModelName, port: number, version: s
     for (const key of ((await ask(port, 'KEYS', '*')) as string[]).sort()) dumps[key] = await dumped(`DUMP ${key}`);
     const libraries = await dumped('FUNCTION DUMP');
     const answers: Record<string, string> = {};
-    for (const question of QUESTIONS) answers[question] = await answerTo(question);
+    for (const question of questionsTo(model)) answers[question] = await answerTo(question);
     const saved: Saved = { version, answers, dumps, libraries };
     writeFileSync(savedPath(model, 'json'), `${JSON.stringify(saved, null, 2)}\n`);
   } finally {

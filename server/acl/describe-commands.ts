@@ -23,8 +23,19 @@ export function describeCommands(rights: CommandRights): string {
     left.setCategory(best, takesAway);
     untried.delete(best);
   }
+  rules.push(...arrayRules(rights, rebuilt));
   for (const command of catalogue.all) rules.push(...singleRules(rights, rebuilt, command));
   return rules.join(' ');
+}
+
+/** Redis 7.0 has no arrays. So their category is only named where all its commands are alike, and some would have to be named. */
+function arrayRules(wanted: CommandRights, rebuilt: CommandRights): string[] {
+  const commands = wanted.catalogue.all.filter(({ categories }) => categories.has('array'));
+  const isAllowed = commands.some((command) => wanted.allows(command));
+  const fits = (rights: CommandRights): boolean => commands.every((command) => rights.allows(command) === isAllowed);
+  if (!fits(wanted) || fits(rebuilt)) return [];
+  rebuilt.setCategory('array', isAllowed);
+  return [`${isAllowed ? '+' : '-'}@array`];
 }
 
 /** The category with the fewest wrong commands, if it has more right ones. */

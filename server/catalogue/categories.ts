@@ -1,4 +1,4 @@
-/** The categories of Redis 7.0, in the order of `ACL CAT`. Descriptions of rules try them in this order too. */
+/** The categories of Redis, in the order of `ACL CAT`. Descriptions of rules try them in this order too. */
 export const CATEGORIES = [
   'keyspace',
   'read',
@@ -8,6 +8,7 @@ export const CATEGORIES = [
   'list',
   'hash',
   'string',
+  'array',
   'bitmap',
   'hyperloglog',
   'geo',

@@ -3,6 +3,24 @@
  * Valkey 9.1 those that only Valkey has. The columns are those of `redis-table.ts`.
  */
 export const LATER_TABLE = `
+arcount ; 2 ; readonly fast ; read array fast ; 8.8.0 ; array ; 1 1 1 RO access ; ; ; key:key
+ardel ; -3 ; write fast ; write array fast ; 8.8.0 ; array ; 1 1 1 RW delete ; ; ; key:key index:integer*
+ardelrange ; -4 ; write ; write array slow ; 8.8.0 ; array ; 1 1 1 RW delete ; ; ; key:key range:block*(start:integer end:integer)
+arget ; 3 ; readonly fast ; read array fast ; 8.8.0 ; array ; 1 1 1 RO access ; ; ; key:key index:integer
+argetrange ; 4 ; readonly ; read array slow ; 8.8.0 ; array ; 1 1 1 RO access ; ; ; key:key start:integer end:integer
+argrep ; -6 ; readonly ; read array slow ; 8.8.0 ; array ; 1 1 1 RO access ; ; ; key:key start:string end:string predicate:oneof*(exact:block(exact:pure-token=EXACT string:string) match:block(match:pure-token=MATCH string:string) glob:block(glob:pure-token=GLOB pattern:string) re:block(re:pure-token=RE pattern:string)) options:oneof?*(and:pure-token=AND or:pure-token=OR limit:integer=LIMIT withvalues:pure-token=WITHVALUES nocase:pure-token=NOCASE)
+arinfo ; -2 ; readonly ; read array slow ; 8.8.0 ; array ; 1 1 1 RO access ; ; ; key:key full:pure-token=FULL?
+arinsert ; -3 ; write denyoom fast ; write array fast ; 8.8.0 ; array ; 1 1 1 RW update ; ; ; key:key value:string*
+arlastitems ; -3 ; readonly ; read array slow ; 8.8.0 ; array ; 1 1 1 RO access ; ; ; key:key count:integer rev:pure-token=REV?
+arlen ; 2 ; readonly fast ; read array fast ; 8.8.0 ; array ; 1 1 1 RO access ; ; ; key:key
+armget ; -3 ; readonly fast ; read array fast ; 8.8.0 ; array ; 1 1 1 RO access ; ; ; key:key index:integer*
+armset ; -4 ; write denyoom fast ; write array fast ; 8.8.0 ; array ; 1 1 1 RW update ; ; ; key:key data:block*(index:integer value:string)
+arnext ; 2 ; readonly fast ; read array fast ; 8.8.0 ; array ; 1 1 1 RO access ; ; ; key:key
+arop ; -5 ; readonly ; read array slow ; 8.8.0 ; array ; 1 1 1 RO access ; ; ; key:key start:integer end:integer operation:oneof(sum:pure-token=SUM min:pure-token=MIN max:pure-token=MAX and:pure-token=AND or:pure-token=OR xor:pure-token=XOR match:block(match:pure-token=MATCH value:string) used:pure-token=USED)
+arring ; -4 ; write denyoom ; write array slow ; 8.8.0 ; array ; 1 1 1 RW update ; ; ; key:key size:integer value:string*
+arscan ; -4 ; readonly ; read array slow ; 8.8.0 ; array ; 1 1 1 RO access ; ; ; key:key start:integer end:integer limit:integer=LIMIT?
+arseek ; 3 ; write fast ; write array fast ; 8.8.0 ; array ; 1 1 1 RW update ; ; ; key:key index:integer
+arset ; -4 ; write denyoom fast ; write array fast ; 8.8.0 ; array ; 1 1 1 RW update ; ; ; key:key index:integer value:string*
 bitop ; -4 ; write denyoom ; write bitmap slow ; 2.6.0 ; bitmap ; 2 2 1 OW update, 3 -1 1 RO access ; ; ; operation:oneof(and:pure-token=AND or:pure-token=OR xor:pure-token=XOR not:pure-token=NOT diff:pure-token=DIFF diff1:pure-token=DIFF1 andor:pure-token=ANDOR one:pure-token=ONE) destkey:key key:key#1*
 client|capa ; -3 ; noscript loading stale allow_busy ; slow connection ; 8.0.0 ; connection ; ; ; ; capability:string*
 client|import-source ; 3 ; noscript loading stale ; slow connection ; 8.1.0 ; connection ; ; ; ; enabled:oneof(on:pure-token=ON off:pure-token=OFF)

@@ -89,8 +89,8 @@ export function firstWords(request: Buffer, count: number): string[] {
   return Array.from({ length }, () => reader.bytes().toString('latin1', 0, WORD_SHOWN_MAX));
 }
 
-/** What makes lists and streams longer. */
-const LENGTHENS: ReadonlySet<string> = new Set(['lpush', 'rpush', 'lpushx', 'rpushx', 'linsert', 'xadd']);
+/** What makes lists, streams and arrays longer, and needs all their elements. */
+const LENGTHENS: ReadonlySet<string> = new Set(['lpush', 'rpush', 'lpushx', 'rpushx', 'linsert', 'xadd', 'arinsert']);
 
 /** Opens keys for what `encodeRequest` has written. */
 export function openKeysWith(functions: ReadonlyMap<string, KeyFunction>): OpenWith {

@@ -55,6 +55,7 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
     'streams',
     '[Concurrent changes merge](#when-two-nodes-change-a-key-at-once): `XREAD` can miss entries that come late, a group never does',
   ],
+  ['array', 'arrays', '[As in Redis 8.8](#arrays). [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)'],
   [
     'pubsub',
     'pub/sub',

@@ -16,6 +16,7 @@ import { persistenceCommands } from './admin/persistence.js';
 import { replicaofCommands } from './admin/replicaof.js';
 import { serverCommands } from './admin/server-admin.js';
 import { slowlogCommands } from './admin/slowlog.js';
+import { arrayCommands } from './arrays/arrays.js';
 import { bitCommands } from './bits/bit-commands.js';
 import { bitfieldCommands } from './bits/bitfield.js';
 import { bitopCommands } from './bits/bitop.js';
@@ -110,6 +111,7 @@ const ROWS: readonly CommandRow[] = [
   ...releasingCommands,
   ...producingCommands,
   ...streamInfoCommands,
+  ...arrayCommands,
   ...hyperloglogCommands,
   ...counterCommands,
   ...keyCommands,

@@ -17,6 +17,7 @@ const END = 255;
 const VERSION = 10;
 /** `HPEXPIRETIME` is asked for so many fields. */
 const FIELDS_AT_ONCE = 1000;
+const ARRAY_NAMES_MAX = 10;
 const KEYS_A_STEP = '500';
 /** Values are asked for together: so many, or fewer if the last ones had more than so many bytes. */
 const VALUES_AT_ONCE = 64;
@@ -51,26 +52,30 @@ interface TypedValue {
 
 export class KeyExport {
   written = 0;
-  /** Those of which the file has keys. */
+  /** How many arrays there are. Only a file for Redis 8 has them. */
+  arrays = 0;
+  /** The first of them. */
+  readonly arrayNames: Buffer[] = [];
+  /** Those of which the file has keys, or has left out some. */
   readonly databases = new Set<number>();
   readonly #client: AskedNode;
   readonly #write: (bytes: Buffer) => Promise<void>;
   #crc: Buffer | undefined;
   #valuesAtOnce = VALUES_AT_ONCE;
   #total = 1;
-  readonly #keepsFieldExpiries: boolean;
+  readonly #isForRedis8: boolean;
 
-  /** `keepsFieldExpiries`: Redis reads the file from 7.4 on, not from 7.0 on. */
-  constructor(client: AskedNode, write: (bytes: Buffer) => Promise<void>, keepsFieldExpiries = false) {
+  /** `isForRedis8`: fields of hashes keep their times to live, which Redis reads from 7.4 on, and arrays are in it, which it reads from 8.8 on. */
+  constructor(client: AskedNode, write: (bytes: Buffer) => Promise<void>, isForRedis8 = false) {
     this.#client = client;
     this.#write = write;
-    this.#keepsFieldExpiries = keepsFieldExpiries;
+    this.#isForRedis8 = isForRedis8;
   }
 
   /** `onProgress` gets what part is done, about. Rejects if a command is refused or the connection breaks. */
   async run(onProgress: (done: number) => void, { libraries, keys } = ALL): Promise<void> {
     await this.#append([
-      Buffer.from(`REDIS00${this.#keepsFieldExpiries ? TIMED_HASH.version : VERSION}`),
+      Buffer.from(`REDIS00${this.#isForRedis8 ? TIMED_HASH.version : VERSION}`),
       Buffer.of(NOTE),
       ...encodeString(Buffer.from('redis-ver')),
       ...encodeString(Buffer.from('7.0.15')),
@@ -94,7 +99,7 @@ export class KeyExport {
   }
 
   async #exportDatabase(db: number, onProgress: (done: number) => void): Promise<void> {
-    const before = this.written;
+    const [before, arraysBefore] = [this.written, this.arrays];
     const count = Number(accepted(await this.#ask('DBSIZE')));
     this.#total = before + count;
     let isBegun = false;
@@ -112,7 +117,7 @@ export class KeyExport {
         const parts = (await Promise.all(some.map((name) => this.#keyRow(name)))).flat();
         if (parts.length > 0 && !isBegun) parts.unshift(Buffer.of(DATABASE), encodeLength(db));
         isBegun ||= parts.length > 0;
-        if (isBegun) this.databases.add(db);
+        if (isBegun || this.arrays > arraysBefore) this.databases.add(db);
         const bytes = await this.#append(parts);
         this.#valuesAtOnce = Math.ceil(Math.min(VALUES_AT_ONCE, (BYTES_AT_ONCE * some.length) / Math.max(1, bytes)));
       }
@@ -128,6 +133,10 @@ export class KeyExport {
     const expiryMs = Number(accepted(expires));
     const value = await this.#typedValue(name, seen);
     if (value === undefined || expiryMs === -2) return [];
+    if (value.type[0] === WRITTEN_TYPES.array) {
+      if (this.arrays++ < ARRAY_NAMES_MAX) this.arrayNames.push(name);
+      if (!this.#isForRedis8) return [];
+    }
     this.written++;
     const expiry = Buffer.alloc(9);
     expiry[0] = EXPIRY_MS;
@@ -143,7 +152,7 @@ export class KeyExport {
       if (payload === null) return undefined;
       const body = bodyOf(payload);
       const isHash = body[0] === WRITTEN_TYPES.hash;
-      const timed = isHash && this.#keepsFieldExpiries ? await this.#timedHash(name, body.subarray(1)) : undefined;
+      const timed = isHash && this.#isForRedis8 ? await this.#timedHash(name, body.subarray(1)) : undefined;
       return timed ?? { type: body.subarray(0, 1), bytes: [body.subarray(1)] };
     }
     const [, [newest, ...others]] = accepted(seen) as [Buffer, Buffer[]];

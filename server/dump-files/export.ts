@@ -6,10 +6,11 @@ import { countText } from '../status/amounts.js';
 import { messageOf } from '../status/connection-options.js';
 import { KeyExport } from './export-keys.js';
 import { EXPORT_USAGE, readFileOptions } from './file-options.js';
+import { shownName } from './import-keys.js';
 import { NodeClient } from './node-client.js';
 import { ProgressLine } from './progress-line.js';
 
-/** Returns the exit code: 0, or 1 if there is no file. */
+/** Returns the exit code: 0, or 1 if there is no file, or something is not in it. */
 export async function runExport(argv: readonly string[]): Promise<number> {
   const options = readFileOptions(argv, process.env, false);
   if (typeof options === 'string') {
@@ -34,8 +35,15 @@ export async function runExport(argv: readonly string[]): Promise<number> {
     }
     await rename(unfinished, file);
     progress.end();
+    const hasAll = keys.arrays === 0 || version === '8';
+    if (hasAll && keys.arrays > 0) {
+      process.stdout.write(`arrays, for which Redis must be 8.8 or later: ${countText(keys.arrays)}\n`);
+    }
     process.stdout.write(`keys written: ${countText(keys.written)}\n`);
-    return 0;
+    if (hasAll) return 0;
+    const names = keys.arrayNames.map((name) => `  ${shownName(name)}\n`).join('');
+    process.stdout.write(`arrays left out (--version 8 keeps them): ${countText(keys.arrays)}\n${names}`);
+    return 1;
   } catch (error) {
     progress.end();
     await rm(unfinished, { force: true });

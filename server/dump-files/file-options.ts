@@ -31,7 +31,7 @@ ${CONNECTION_USAGE}`;
 
 export const EXPORT_USAGE = `Usage: cartwheel export FILE [--version 8] [--port P] [--host H] [--user U] [--pass W] [--tls …]
 Writes all keys of a running cluster into an RDB file, which redis-server 7.0 loads. FILE must not exist.
-  --version 8  for Redis from 7.4 on: fields of hashes keep their times to live
+  --version 8  for Redis from 7.4 on: fields of hashes keep their times to live; arrays are in it, and need Redis 8.8
 ${CONNECTION_USAGE}`;
 
 const EXPORT_OPTIONS = { ...CONNECTION_OPTIONS, version: { type: 'string', default: '7' } } as const;

@@ -22,7 +22,6 @@ export interface ImportCounts {
   expired: number;
   /** Of types that modules bring. */
   ofModules: number;
-  arrays: number;
   refused: number;
   libraries: number;
   librariesKept: number;
@@ -35,7 +34,6 @@ export class KeyImport {
     kept: 0,
     expired: 0,
     ofModules: 0,
-    arrays: 0,
     refused: 0,
     libraries: 0,
     librariesKept: 0,
@@ -67,7 +65,7 @@ export class KeyImport {
       return;
     }
     if (entry.kind !== 'key') {
-      this.counts[entry.kind === 'module' ? 'ofModules' : 'arrays']++;
+      this.counts.ofModules++;
       this.#note(entry.name, `its type is ${entry.typeName}`);
       return;
     }
@@ -167,8 +165,13 @@ export class KeyImport {
 
   #note(name: Buffer, reason: string): void {
     if (this.examples.length >= EXAMPLES_MAX) return;
-    this.examples.push(`${JSON.stringify(name.toString('latin1').slice(0, NAME_CHARS_MAX))}: ${reason}`);
+    this.examples.push(`${shownName(name)}: ${reason}`);
   }
+}
+
+/** The name of a key, for people. */
+export function shownName(name: Buffer): string {
+  return JSON.stringify(name.toString('latin1', 0, NAME_CHARS_MAX));
 }
 
 function isThere(reply: NodeReply): boolean {

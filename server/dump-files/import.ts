@@ -23,7 +23,6 @@ const COUNT_TEXTS: readonly (readonly [name: keyof ImportCounts, text: string])[
   ['kept', 'keys that were there already and stay (--replace overwrites them)'],
   ['expired', 'keys that have expired since'],
   ['ofModules', 'values of modules left out'],
-  ['arrays', 'arrays left out'],
   ['refused', 'keys refused'],
   ['librariesRefused', 'libraries of functions refused'],
 ];

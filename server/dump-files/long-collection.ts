@@ -22,7 +22,13 @@ const STEP_BYTES = 256 * 1024;
 const PART_MS = 600_000;
 const PART_AGAIN_MS = PART_MS / 2;
 
-const ADDING: Readonly<Record<StepType, string>> = { list: 'RPUSH', set: 'SADD', hash: 'HSET', zset: 'ZADD' };
+const ADDING: Readonly<Record<StepType, string>> = {
+  list: 'RPUSH',
+  set: 'SADD',
+  hash: 'HSET',
+  zset: 'ZADD',
+  array: 'ARMSET',
+};
 
 /** Whether a value of a file goes in steps. */
 export function isLongCollection(key: FileKey): boolean {
@@ -81,7 +87,7 @@ export class LongCollection {
       const reply = await this.#ask('PEXPIREAT', name, `${this.#partUntilMs}`);
       if (reply instanceof Error) return reply;
     }
-    const elements = this.#type === 'zset' ? scored(words) : words;
+    const elements = this.#type === 'zset' ? scored(words) : this.#type === 'array' ? indexed(words) : words;
     return patiently(async (mayBeDone) => {
       // Elsewhere an element that is there already is only written again.
       const length = mayBeDone && this.#type === 'list' ? await this.#client.ask('LLEN', name) : undefined;
@@ -127,7 +133,7 @@ export class LongCollection {
     let words: Buffer[] = [];
     let expiriesMs: number[] = [];
     let bytes = 0;
-    const isPaired = this.#type === 'hash' || this.#type === 'zset';
+    const isPaired = this.#type !== 'list' && this.#type !== 'set';
     const nowMs = Date.now();
     for (const some of partsOf(new RdbReader(this.#key.value), this.#key)) {
       for (const [at, word] of some.words.entries()) {
@@ -146,6 +152,11 @@ export class LongCollection {
     }
     if (words.length > 0) yield { words, expiriesMs };
   }
+}
+
+/** Indexes as text, each before its value. The cursor has gone with the first step. */
+function indexed(words: readonly Buffer[]): (Buffer | string)[] {
+  return words.map((word, at) => (at % 2 === 0 ? `${word.readBigUInt64BE()}` : word));
 }
 
 /** Scores as text, each before its member. */

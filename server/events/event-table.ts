@@ -74,6 +74,15 @@ const CAUSES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'xgroup-destroy': 'xgroup-destroy',
     'xgroup-delconsumer': 'xgroup-delconsumer',
   },
+  a: {
+    arset: 'arset',
+    armset: 'armset',
+    ardel: 'ardel',
+    ardelrange: 'ardelrange',
+    arinsert: 'arinsert',
+    arring: 'arring',
+    arseek: 'arseek',
+  },
   g: { del: 'getdel getex delex delifeq', restore: 'restore', copy_to: 'copy' },
 };
 

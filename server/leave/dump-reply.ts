@@ -18,6 +18,8 @@ import type { LongReply } from './long-reply.js';
 const MARK_BYTES = 20;
 const READ_BYTES = 128 * 1024;
 
+export type SentFile = Pick<KeyExport, 'databases' | 'arrays'>;
+
 export interface DumpWish {
   /** Stands before the file. */
   readonly head: string;
@@ -26,7 +28,7 @@ export interface DumpWish {
 }
 
 /**
- * Resolves to the databases that have keys in the file. `folder`: for a file whose length has to be told first. Rejects if nodes can't be
+ * Resolves to the databases that have keys, and how many arrays the file lacks. `folder`: for a file whose length has to be told first. Rejects if nodes can't be
  * reached for long, or the client has gone.
  */
 export async function sendDump(
@@ -34,26 +36,26 @@ export async function sendDump(
   reply: LongReply,
   wish: DumpWish,
   folder: string,
-): Promise<ReadonlySet<number>> {
+): Promise<SentFile> {
   const { head, content, knowsMarks } = wish;
-  const make = async (write: (bytes: Buffer) => Promise<void>): Promise<ReadonlySet<number>> => {
+  const make = async (write: (bytes: Buffer) => Promise<void>): Promise<SentFile> => {
     const keys = new KeyExport(client, async (bytes) => {
       await client.giveWay();
       await write(bytes);
     });
     await keys.run(() => undefined, content);
-    return keys.databases;
+    return keys;
   };
   if (knowsMarks) {
     const mark = randomBytes(MARK_BYTES).toString('hex');
     await reply.write(Buffer.from(`${head}$EOF:${mark}\r\n`));
-    const databases = await make((bytes) => reply.write(bytes));
+    const sent = await make((bytes) => reply.write(bytes));
     await reply.write(Buffer.from(mark));
-    return databases;
+    return sent;
   }
   const file = await unnamedFile(folder);
   try {
-    const databases = await make((bytes) => file.appendFile(bytes));
+    const sent = await make((bytes) => file.appendFile(bytes));
     const { size } = await file.stat();
     await reply.write(Buffer.from(`${head}$${size}\r\n`));
     for (let at = 0; at < size; ) {
@@ -61,7 +63,7 @@ export async function sendDump(
       await reply.write(buffer.subarray(0, bytesRead));
       at += bytesRead;
     }
-    return databases;
+    return sent;
   } finally {
     await file.close();
   }

@@ -4,7 +4,7 @@ import { type Call, type CommandRow, refuse } from '../commands/command.js';
 import { SYNTAX_ERROR } from '../commands/errors.js';
 import type { FileContent } from '../dump-files/export-keys.js';
 import type { ClientConnection } from '../net/connection.js';
-import { sendDump } from './dump-reply.js';
+import { type SentFile, sendDump } from './dump-reply.js';
 import { InnerClient } from './inner-client.js';
 import { InnerSource } from './inner-source.js';
 import { LongReply } from './long-reply.js';
@@ -67,9 +67,14 @@ function sync({ server, connection, args, slot }: Call) {
     connection.isReplica = true;
     connection.requests.listen();
     const reply = new LongReply(connection, slot);
-    const sendFile = (): Promise<ReadonlySet<number>> => {
+    const sendFile = async (): Promise<SentFile> => {
       const client = new InnerClient(server, connection);
-      return sendDump(client, reply, { head, content, knowsMarks }, server.config.dir);
+      const sent = await sendDump(client, reply, { head, content, knowsMarks }, server.config.dir);
+      if (wantsFileOnly && sent.arrays > 0) {
+        const about = { client: connection.id, arrays: sent.arrays };
+        server.log.warn(about, 'a dump file was sent without arrays: cartwheel export --version 8 keeps them');
+      }
+      return sent;
     };
     const source = new InnerSource(server, connection);
     const link = new ReplicaLink(reply, version >= FIELDS_EXPIRE_SINCE);

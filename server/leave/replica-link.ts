@@ -3,6 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { Server } from '../server.js';
 import { CopyBook } from './copy-book.js';
 import { CopySession, type CopyTarget } from './copy-session.js';
+import type { SentFile } from './dump-reply.js';
 import type { InnerSource } from './inner-source.js';
 import type { LongReply } from './long-reply.js';
 import { type SentValue, writingCommands } from './read-value.js';
@@ -24,10 +25,10 @@ export class ReplicaLink implements CopyTarget {
   }
 
   /**
-   * `sendFile` resolves to the databases that have keys in the file. Only rejects: if the replica has gone, or has to begin anew because any key
+   * Only rejects: if the replica has gone, or has to begin anew because any key
    * may have changed.
    */
-  async run(server: Server, source: InnerSource, sendFile: () => Promise<ReadonlySet<number>>): Promise<never> {
+  async run(server: Server, source: InnerSource, sendFile: () => Promise<SentFile>): Promise<never> {
     const early = new Set<string>();
     let changed = (name: string): void => void early.add(name);
     let miss: (reason: Error) => void = () => undefined;
@@ -40,14 +41,14 @@ export class ReplicaLink implements CopyTarget {
     };
     const following = async (): Promise<never> => {
       await server.tracking.hear(hear);
-      const databases = await sendFile();
+      const sent = await sendFile();
       const book = new CopyBook();
-      const session = new CopySession(source, this, book, false, [...databases]);
+      const session = new CopySession(source, this, book, false, [...sent.databases]);
       changed = (name) => session.changed([name]);
       session.changed([...early]);
       early.clear();
-      const hashes = this.#addHashes(source, session, databases).then(() => missed);
-      await Promise.race([hashes, session.run(false), this.#ping(book)]);
+      const rest = this.#addRest(source, session, sent).then(() => missed);
+      await Promise.race([rest, session.run(false), this.#ping(book)]);
       return missed;
     };
     try {
@@ -57,11 +58,13 @@ export class ReplicaLink implements CopyTarget {
     }
   }
 
-  /** The file does not tell when fields expire. */
-  async #addHashes(source: InnerSource, session: CopySession, databases: ReadonlySet<number>): Promise<void> {
-    for (const db of this.hasExpiringFields ? databases : []) {
-      for await (const names of source.names(db, 'TYPE', 'hash')) {
-        session.changed(names.map((name) => name.toString('latin1')));
+  /** The file does not tell when fields expire, and has no arrays. A replica that knows none refuses them, and goes on. */
+  async #addRest(source: InnerSource, session: CopySession, { databases, arrays }: SentFile): Promise<void> {
+    for (const type of [...(this.hasExpiringFields ? ['hash'] : []), ...(arrays > 0 ? ['array'] : [])]) {
+      for (const db of databases) {
+        for await (const names of source.names(db, 'TYPE', type)) {
+          session.changed(names.map((name) => name.toString('latin1')));
+        }
       }
     }
   }

@@ -191,7 +191,7 @@ export class FileParser {
     if (foreign === undefined && !isKnown(form)) throw new UnknownType(form);
     const name = reader.string();
     const start = reader.at;
-    const other = foreign && { kind: foreign, name, typeName: skipForeign(reader, foreign) };
+    const other = foreign && { kind: foreign, name, typeName: skipForeign(reader) };
     if (other === undefined) skipValue(reader, form);
     const [expiryMs, siblings] = [this.#expiryMs, this.#siblings];
     this.#expiryMs = 0;

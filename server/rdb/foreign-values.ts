@@ -3,16 +3,14 @@
  *
  * ```
  *   7    id of the module's type | part … | 0                                       part: code | data, see below
- *   28   count | 0, or 1 and where to insert | (index | kind | value) …             an array of Redis from 8.8 on
  * ```
  *
  * An id of a type has nine characters of six bits, and a version of ten.
  */
 import { MalformedData, type RdbReader } from './rdb-reader.js';
-import { isOfValkey, type ValueForm } from './value-form.js';
+import type { ValueForm } from './value-form.js';
 
 const MODULE = 7;
-const ARRAY = 28;
 const NAME_CHARS = 9;
 const CHARS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 const VERSION_BITS = 10n;
@@ -29,29 +27,17 @@ const MODULE_PARTS: ReadonlyMap<number, (reader: RdbReader) => void> = new Map([
   [4, skipEight],
   [5, skipString],
 ]);
-/** A string, an integer, a number, and a short string. */
-const ARRAY_KINDS = [skipString, skipEight, skipEight, skipString];
 
-export type ForeignKind = 'module' | 'array';
+export type ForeignKind = 'module';
 
-/** Undefined: the value is of a type of Redis 7.0, or of an unknown one. */
+/** Undefined: the value is of a type of Redis itself, or of an unknown one. */
 export function foreignKind(form: ValueForm): ForeignKind | undefined {
-  if (form.type === MODULE) return 'module';
-  return form.type === ARRAY && !isOfValkey(form) ? 'array' : undefined;
+  return form.type === MODULE ? 'module' : undefined;
 }
 
 /** Returns what people call the type of such a value. */
-export function skipForeign(reader: RdbReader, kind: ForeignKind): string {
-  if (kind === 'module') return `${skipModule(reader)}, which a module brings`;
-  const count = reader.length();
-  if (reader.length() !== 0) reader.length();
-  for (let left = count; left > 0; left--) {
-    reader.length();
-    const skip = ARRAY_KINDS[reader.length()];
-    if (skip === undefined) throw new MalformedData('an array has an element of an unknown kind');
-    skip(reader);
-  }
-  return 'array, which there is not here';
+export function skipForeign(reader: RdbReader): string {
+  return `${skipModule(reader)}, which a module brings`;
 }
 
 /** The id of a module's type, and what it has written. Returns the name of the type. */

@@ -5,6 +5,7 @@
  *   [243 | what modules have attached to the key] | type u8 | value | footer          as value-types.ts and payload.ts say
  * ```
  */
+import { ARRAY_FORM, encodeArray } from './array-value.js';
 import { type ForeignKind, foreignKind, skipKeyMetadata } from './foreign-values.js';
 import { sealed, unsealed } from './payload.js';
 import { MalformedData, RdbReader, TooLong } from './rdb-reader.js';
@@ -14,10 +15,11 @@ import { type RdbValue, readValue, UnknownType, WRITTEN_TYPES } from './value-ty
 
 const KEY_METADATA = 243;
 
-/** The payload that `DUMP` answers, for Redis 7.0 and all later ones. Fields of a hash have no expiry there. */
+/** The payload that `DUMP` answers, for Redis from 7.0 on, and that of an array from 8.8 on. Fields of a hash have no expiry there. */
 export function dumped({ type, words }: RdbValue): Buffer {
   const parts: Buffer[] = [Buffer.of(WRITTEN_TYPES[type])];
   if (type === 'stream') return sealed([...parts, ...encodeStream(words)]);
+  if (type === 'array') return sealed([...parts, ...encodeArray(words)], ARRAY_FORM.version);
   if (type !== 'string') parts.push(encodeLength(type === 'hash' || type === 'zset' ? words.length / 2 : words.length));
   for (const [at, word] of words.entries()) {
     if (type === 'zset' && at % 2 === 1) parts.push(word);

@@ -1,5 +1,6 @@
 /** The types of values in RDB files, and how the bytes of most are laid out. */
 import type { CollectionType } from '../../cluster/version/collection.js';
+import { ARRAY_FORM, arrayElements, isArray, skipArray } from './array-value.js';
 import { intsetElements, listpackElements, ziplistElements, zipmapElements } from './packed.js';
 import { MalformedData, type RdbReader } from './rdb-reader.js';
 import { readStream, skipStream, streamVersion } from './stream-value.js';
@@ -7,7 +8,7 @@ import { isTimedHash, skipTimedHash, timedFields } from './timed-hash.js';
 import type { ValueForm } from './value-form.js';
 
 /** A value: a string alone; members of a set; fields and values in turn; members and scores (8 bytes, as stored) in turn;
- * names and values of a stream's elements in turn. */
+ * names and values of the elements of a stream or an array in turn. */
 export interface RdbValue {
   readonly type: 'string' | CollectionType;
   readonly words: readonly Buffer[];
@@ -59,7 +60,7 @@ const packed = (type: CollectionType, elements: (bytes: Buffer) => Buffer[], isC
 });
 
 const TYPE_STRING = 0;
-/** Types that Redis 7.0 reads, and keeps in the form that suits the value. */
+/** Types that Redis 7.0 reads, but for arrays. It keeps them in the form that suits the value. */
 export const WRITTEN_TYPES: Readonly<Record<RdbValue['type'], number>> = {
   string: 0,
   list: 1,
@@ -67,6 +68,7 @@ export const WRITTEN_TYPES: Readonly<Record<RdbValue['type'], number>> = {
   hash: 4,
   zset: 5,
   stream: 19,
+  array: ARRAY_FORM.type,
 };
 
 const LAYOUTS: ReadonlyMap<number, Layout> = new Map([
@@ -105,7 +107,7 @@ export class UnknownType extends MalformedData {
 
 /** Whether values of this type can be read here. */
 export function isKnown(form: ValueForm): boolean {
-  return streamVersion(form) > 0 || isTimedHash(form) || LAYOUTS.has(form.type);
+  return streamVersion(form) > 0 || isTimedHash(form) || isArray(form) || LAYOUTS.has(form.type);
 }
 
 export function readValue(reader: RdbReader, form: ValueForm): RdbValue {
@@ -134,6 +136,10 @@ export function* partsOf(reader: RdbReader, form: ValueForm): Generator<Omit<Rdb
     }
     return;
   }
+  if (isArray(form)) {
+    for (const words of arrayElements(reader)) yield { words };
+    return;
+  }
   const { item, isCounted, unpack } = layoutOf(form);
   for (let left = isCounted ? reader.length() : 1; left > 0; left--) {
     const parts = item.map((part) => part.read(reader));
@@ -143,6 +149,7 @@ export function* partsOf(reader: RdbReader, form: ValueForm): Generator<Omit<Rdb
 
 export function typeOf(form: ValueForm): RdbValue['type'] {
   if (streamVersion(form) > 0) return 'stream';
+  if (isArray(form)) return 'array';
   return isTimedHash(form) ? 'hash' : layoutOf(form).type;
 }
 
@@ -152,6 +159,8 @@ export function skipValue(reader: RdbReader, form: ValueForm): void {
     skipStream(reader, version);
   } else if (isTimedHash(form)) {
     skipTimedHash(reader, form);
+  } else if (isArray(form)) {
+    skipArray(reader);
   } else {
     const { item, isCounted } = layoutOf(form);
     for (let left = isCounted ? reader.length() : 1; left > 0; left--) for (const part of item) part.skip(reader);
@@ -166,11 +175,11 @@ function layoutOf(form: ValueForm): Layout {
 
 function faultIn(type: RdbValue['type'], words: readonly Buffer[]): string | undefined {
   if (words.length === 0) return 'a collection is empty';
-  if (type !== 'hash' && type !== 'zset') return undefined;
+  if (type !== 'hash' && type !== 'zset' && type !== 'array') return undefined;
   if (words.length % 2 !== 0) return 'an element has no value';
   const names = new Set(words.filter((_word, at) => at % 2 === 0).map((name) => name.toString('latin1')));
   if (names.size < words.length / 2) return 'an element is there twice';
-  const isScored = type === 'hash' || words.every((word, at) => at % 2 === 0 || !Number.isNaN(word.readDoubleLE()));
+  const isScored = type !== 'zset' || words.every((word, at) => at % 2 === 0 || !Number.isNaN(word.readDoubleLE()));
   return isScored ? undefined : 'a score is no number';
 }
 

@@ -102,7 +102,10 @@ async function holds(t: ExecutionContext, property: fc.IAsyncProperty<[string[]]
 /** The rules of a line of `ACL LIST`, without those about commands that only our server has. */
 function sharedRules(line: string): string[] {
   const words = line.split(' ').slice(2);
-  const isOwn = (word: string): boolean => catalogue.find(word.replace(/^[+-]|\)$/g, ''))?.isOfRedis === false;
+  const isOwn = (word: string): boolean => {
+    const name = word.replace(/^[+-]|\)$/g, '');
+    return name === '@array' || catalogue.find(name)?.isOfRedis === false;
+  };
   return words.flatMap((word) => (isOwn(word) ? (word.endsWith(')') ? [')'] : []) : [word]));
 }
 

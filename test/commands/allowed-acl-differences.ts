@@ -35,7 +35,7 @@ function sharedNames(answer: string): string {
 
 const OUR_NAMES = [...new CommandTable(commandRows).withSubcommands()].map(({ fullName }) => fullName);
 const SHARED_NAMES: ReadonlySet<string> = new Set(OUR_NAMES.filter((name) => REDIS_NAMES.includes(name)));
-const OWN_NAMES: ReadonlySet<string> = new Set(OUR_NAMES.filter((name) => !REDIS_NAMES.includes(name)));
+const OWN_NAMES: ReadonlySet<string> = new Set(['@array', ...OUR_NAMES.filter((name) => !REDIS_NAMES.includes(name))]);
 
 export const aclDifferences: readonly AllowedDifference[] = [
   {
@@ -43,6 +43,11 @@ export const aclDifferences: readonly AllowedDifference[] = [
       'single commands among the rules of a user stand in the order of our table, and ours have some that Redis does not; there it is that of a hash table',
     when: /^ACL (?:LIST|GETUSER)/i,
     even: inOrder,
+  },
+  {
+    reason: 'Redis has the category of arrays from 8.8 on',
+    when: /^ACL CAT$/i,
+    even: (answer) => answer.replace(/^\*22(.*)\$5\r\narray\r\n/s, '*21$1'),
   },
   {
     reason: 'a category tells the commands that the server has, in the order of its table',

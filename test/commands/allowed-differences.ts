@@ -152,7 +152,7 @@ export const allowedDifferences: readonly AllowedDifference[] = [
       const payload = treeOf(answer);
       const value = typeof payload === 'string' ? restored(Buffer.from(payload, 'latin1'), 2 ** 30) : 'none';
       if (typeof value === 'string') return answer;
-      if (value.type === 'stream') return dumped(value).toString('latin1');
+      if (value.type === 'stream' || value.type === 'array') return dumped(value).toString('latin1');
       const texts = value.words.map((word) => word.toString('latin1'));
       const pairs = texts.flatMap((text, at) => (at % 2 === 0 ? [JSON.stringify([text, texts[at + 1]])] : []));
       // Only the elements of lists have an order.

@@ -10,9 +10,9 @@ import { sealed, unsealed } from '../../server/rdb/payload.js';
 import { restored } from '../../server/rdb/value-payload.js';
 import { LiveServer } from '../unit/commands/live-server.js';
 import { RawConnection } from './raw-connection.js';
-import { MODELS } from './recorded/recorded-family.js';
+import { MODELS, type ModelName } from './recorded/recorded-family.js';
 import { pipelineOf } from './request.js';
-import { QUESTIONS, readSaved, type Saved, savedPath } from './saved/saved-values.js';
+import { questionsTo, readSaved, type Saved, savedPath } from './saved/saved-values.js';
 
 const CHECKSUM_BYTES = 8;
 const VALUE_BYTES_MAX = 1024 * 1024;
@@ -29,14 +29,14 @@ for (const model of MODELS) {
     t.teardown(() => client.close());
     const keys = await imported(client, file);
     t.true(keys.isComplete);
-    const { written, libraries, ofModules, arrays } = keys.counts;
+    const { written, libraries, ofModules } = keys.counts;
     const foreign = model === 'redis' ? 1 : 0;
-    t.deepEqual([libraries, ofModules, arrays], [1, foreign, foreign]);
+    t.deepEqual([libraries, ofModules], [1, foreign]);
     // One key is in another database.
-    t.is(written, Object.keys(saved.dumps).length + 1 - 2 * foreign);
+    t.is(written, Object.keys(saved.dumps).length + 1 - foreign);
     if (foreign > 0) t.true(keys.examples.includes('"vectors": its type is vectorset, which a module brings'));
     t.is(String(await client.ask('GET', 'elsewhere')), '3');
-    await answersAsThere(t, saved);
+    await answersAsThere(t, model, saved);
   });
 
   test.serial(`what ${model} ${saved.version} has saved comes back from an export for Redis 8`, async (t) => {
@@ -50,7 +50,7 @@ for (const model of MODELS) {
     const again = await emptied();
     t.teardown(() => again.close());
     t.is((await imported(again, Buffer.concat(pieces))).counts.written, written);
-    await answersAsThere(t, saved);
+    await answersAsThere(t, model, saved);
   });
 
   test.serial(`what ${model} ${saved.version} has dumped is restored as it was there`, async (t) => {
@@ -59,13 +59,12 @@ for (const model of MODELS) {
     for (const [key, payload] of Object.entries(saved.dumps)) {
       const reply = String(await client.ask('RESTORE', key, '0', Buffer.from(payload, 'base64')));
       if (key === 'vectors') t.regex(reply, /^ReplyError: ERR Bad data format: this is the value of a module/);
-      else if (key === 'array') t.regex(reply, /^ReplyError: ERR Bad data format: this is an array/);
       else t.is(reply, 'OK', key);
     }
     t.is(String(await client.ask('FUNCTION', 'RESTORE', Buffer.from(saved.libraries, 'base64'))), 'OK');
     // A payload says nothing of the time to live of its key.
     await client.ask('PEXPIREAT', 'expires', '4102444800000');
-    await answersAsThere(t, saved);
+    await answersAsThere(t, model, saved);
   });
 
   test(`damage to a file or a payload of ${model} does no harm`, (t) => {
@@ -115,10 +114,10 @@ async function imported(client: NodeClient, file: Buffer): Promise<KeyImport> {
   return keys;
 }
 
-async function answersAsThere(t: ExecutionContext, { answers }: Saved): Promise<void> {
+async function answersAsThere(t: ExecutionContext, model: ModelName, { answers }: Saved): Promise<void> {
   const connection = await RawConnection.open(live.port);
   t.teardown(() => connection.close());
-  for (const question of QUESTIONS) {
+  for (const question of questionsTo(model)) {
     t.is((await connection.exchange(pipelineOf([question]))).bytes, answers[question], question);
   }
 }

@@ -10,7 +10,9 @@ import { READY_MS, TestCluster } from './processes.js';
 
 const LANES = 12;
 const LATEST = ['--protocol-version-max', `${VERSION_MAX}`];
-const ONE_LESS = ['--protocol-version-max', `${VERSION_MAX - 1}`];
+/** The last one without leads. */
+const OLDER = 9;
+const EARLIER = ['--protocol-version-max', `${OLDER}`];
 const ARGS = ['--enable-debug-command', 'local', '--exchange-period-ms', '2000'];
 
 // Which nodes are the older ones decides who dials, coordinates and stores in which version: both halves are both.
@@ -19,17 +21,17 @@ for (const old of [
   [2, 3],
 ]) {
   test.serial(
-    `four nodes, of which ${old.join(' and ')} speak one version less, serve as one, and are upgraded one by one under load`,
+    `four nodes, of which ${old.join(' and ')} speak an older version, serve as one, and are upgraded one by one under load`,
     async (t) => {
       t.timeout(900_000);
-      const argsOf = (index: number) => (old.includes(index) ? ONE_LESS : LATEST);
+      const argsOf = (index: number) => (old.includes(index) ? EARLIER : LATEST);
       const cluster = await TestCluster.start({ nodeCount: 4, args: ARGS, argsOf });
       t.teardown(() => cluster.close());
       const clients = cluster.ports.map((port) => new Redis(port, '127.0.0.1'));
       const load = new ElasticLoad(clients, LANES);
       t.teardown(() => load.end());
       await load.moreRounds(1000);
-      const versions = cluster.nodes.map((_, index) => (old.includes(index) ? VERSION_MAX - 1 : VERSION_MAX));
+      const versions = cluster.nodes.map((_, index) => (old.includes(index) ? OLDER : VERSION_MAX));
       await waitUntilSpoken(cluster, versions);
       for (const [index, client] of clients.entries()) {
         await load.remove(client);

@@ -1,6 +1,7 @@
 /** The bytes that Redis 7.0 would need for a collection. Exact for packed ones, an estimate for the others, as in Redis. */
 import { type Collection, decodeCollection } from '../../../cluster/version/collection.js';
 import { parseInteger } from '../../../cluster/version/decimal.js';
+import { arrayUsage } from '../arrays/slices.js';
 import { allocated, OBJECT_BYTES, stringBytes, TABLE_ENTRY_BYTES } from './redis-memory.js';
 
 /** Bytes of Redis's own structures. */
@@ -32,6 +33,7 @@ const INTEGER_BYTES = [
 /** What `MEMORY USAGE` counts besides the key. `encoding`: as `OBJECT ENCODING` tells it. */
 export function collectionUsage(stored: Buffer, encoding: string): number {
   const { type, elements } = decodeCollection(stored);
+  if (type === 'array') return arrayUsage(elements);
   const words = elements.flatMap((element) => wordsOf(type, element));
   switch (encoding) {
     case 'intset':

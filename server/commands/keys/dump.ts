@@ -13,6 +13,7 @@ import type { Server } from '../../server.js';
 import { absoluteExpiryMs } from '../arguments/expiry.js';
 import { refusesKey } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
+import { newArrayFault } from '../arrays/on-array.js';
 import { type CommandRow, type Handler, refuse } from '../command.js';
 import { NOT_AN_INTEGER, refusesFailure, SYNTAX_ERROR } from '../errors.js';
 import { keepsSiblings, readable, shownAt } from '../shown-sibling.js';
@@ -36,7 +37,6 @@ const FAULTS: Readonly<Record<Exclude<PayloadFault, 'too long'>, string>> = {
   footer: 'ERR DUMP payload version or checksum are wrong',
   data: 'ERR Bad data format',
   module: 'ERR Bad data format: this is the value of a module, and there are no modules here',
-  array: 'ERR Bad data format: this is an array, and there are none here',
   'unknown type': 'ERR Bad data format: values of this type are not known here',
 };
 
@@ -132,6 +132,8 @@ function restorable(server: Server, args: readonly Buffer[], { isAbsolute }: Res
   const given = restored(args[3], max);
   if (given === 'too long') return `ERR value is longer than ${max} bytes (value-max-len)`;
   if (typeof given === 'string') return FAULTS[given];
+  const fault = given.type === 'array' ? newArrayFault(server) : undefined;
+  if (fault !== undefined) return fault;
   const nowMs = server.clock.nowMs();
   const value = livingValue(given, nowMs);
   if (value === undefined) return { value: given, expiryMs: undefined };

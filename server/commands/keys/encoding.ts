@@ -17,13 +17,15 @@ export function encodingOf({ value, isCollection }: StoredValue, options: Foreig
 function collectionEncoding(
   { type, elements }: Pick<Collection, 'type' | 'elements'>,
   options: ForeignValues,
-): 'stream' | 'quicklist' | 'intset' | 'listpack' | 'hashtable' | 'skiplist' {
+): 'sliced-array' | 'stream' | 'quicklist' | 'intset' | 'listpack' | 'hashtable' | 'skiplist' {
   const fits = (entries: string, bytes = Number.POSITIVE_INFINITY): boolean =>
     elements.length <= numberGiven(options, entries) &&
     elements.every(({ name, value }) => name.length <= bytes && value.length <= bytes);
   switch (type) {
     case 'stream':
       return 'stream';
+    case 'array':
+      return 'sliced-array';
     case 'list':
       return 'quicklist';
     case 'set': {

@@ -1,3 +1,4 @@
+import { arrayFamilies } from './arrays.js';
 import { clientFamilies } from './clients.js';
 import { fieldExpiryFamilies } from './field-expiry.js';
 import { fieldOptionFamilies } from './field-options.js';
@@ -9,6 +10,7 @@ import { stringFamilies } from './strings.js';
 
 /** The families of each file in this folder, by its name. */
 export const RECORDED: Readonly<Record<string, readonly RecordedFamily[]>> = {
+  arrays: arrayFamilies,
   clients: clientFamilies,
   'field-expiry': fieldExpiryFamilies,
   'field-options': fieldOptionFamilies,

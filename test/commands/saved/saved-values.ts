@@ -35,13 +35,15 @@ export const FILLING: readonly string[] = [
     'VADD vectors VALUES 3 1 2 3 one',
     'ARSET array 0 a 1 2.5',
     'ARSET array 900 b',
+    'ARINSERT ring -7 100000000000 3.14 -0.0 0.0009765625 1234567.0 "" "a longer text"',
+    'ARSET ring 18446744073709551614 last',
   ],
   `FUNCTION LOAD "${LIBRARY}"`,
   ...['SELECT 3', 'SET elsewhere 3'],
 ];
 
 /** Asked of the server that saved the file, and then here. */
-export const QUESTIONS: readonly string[] = [
+const QUESTIONS: readonly string[] = [
   ...['MGET text number long expires', 'PEXPIRETIME expires', 'LRANGE list 0 -1', 'SORT integers', 'SORT set ALPHA'],
   ...['SORT set:large ALPHA', 'ZRANGE zset 0 -1 WITHSCORES', 'ZRANGE zset:large 0 -1 WITHSCORES'],
   ...['hash', 'hash:large', 'timed', 'timed:large'].flatMap((key) => [
@@ -52,6 +54,12 @@ export const QUESTIONS: readonly string[] = [
   ...['XGROUP DELCONSUMER stream workers idle', 'XAUTOCLAIM released workers bob 0 0 JUSTID', 'XLEN produced'],
   'FCALL add 0 2 3',
 ];
+
+/** Only Redis has arrays. */
+export function questionsTo(model: ModelName): readonly string[] {
+  const ofArrays = ['array', 'ring'].flatMap((key) => [`ARSCAN ${key} 0 18446744073709551614`, `ARNEXT ${key}`]);
+  return model === 'redis' ? [...QUESTIONS, ...ofArrays] : QUESTIONS;
+}
 
 export interface Saved {
   readonly version: string;

@@ -12,7 +12,9 @@ const PLAIN = REDIS_NAMES.filter((name) => !name.includes('|') && !CONTAINERS.ha
 const sign = fc.constantFrom('+', '-');
 const command = fc.tuple(sign, fc.constantFrom(...REDIS_NAMES)).map((parts) => parts.join(''));
 const container = fc.tuple(sign, fc.constantFrom(...CONTAINERS)).map((parts) => parts.join(''));
-const category = fc.tuple(sign, fc.constantFrom('all', ...CATEGORIES)).map((parts) => parts.join('@'));
+/** Those of Redis 7.0. */
+const SHARED_CATEGORIES = CATEGORIES.filter((name) => name !== 'array');
+const category = fc.tuple(sign, fc.constantFrom('all', ...SHARED_CATEGORIES)).map((parts) => parts.join('@'));
 const firstArgument = fc
   .tuple(fc.constantFrom(...PLAIN), fc.constantFrom('0', 'x', 'X', 'load'))
   .map(([name, argument]) => `+${name}|${argument}`);

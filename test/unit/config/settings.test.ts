@@ -85,7 +85,8 @@ test('classes of events are shown as Redis shows them', (t) => {
   for (const [given, told] of [
     ['KEA', 'AKE'],
     ['KEAm', 'AKEm'],
-    ['KEg$lshzxetd', 'AKE'],
+    ['KEg$lshzxetda', 'AKE'],
+    ['KEg$lshzxetd', 'g$lshzxetdKE'],
     ['KEg$lshzxet', 'g$lshzxetKE'],
     ['gKd', 'gdK'],
     ['dmKEtn', 'tdnKEm'],

@@ -13,7 +13,8 @@ function shown(payload: Buffer): string {
   const { type, words, expiriesMs = [] } = value;
   const expiry = (at: number): string =>
     at % 2 === 1 && expiriesMs[(at - 1) / 2] ? `@${expiriesMs[(at - 1) / 2]}` : '';
-  return [type, ...words.map((word, at) => `${word}${expiry(at)}`)].join(' ');
+  const text = (word: Buffer, at: number) => (type === 'array' && at % 2 === 0 ? word.readBigUInt64BE() : word);
+  return [type, ...words.map((word, at) => `${text(word, at)}${expiry(at)}`)].join(' ');
 }
 
 const PAYLOADS: readonly (readonly [name: string, payload: string, holds: string])[] = [
@@ -38,7 +39,7 @@ const PAYLOADS: readonly (readonly [name: string, payload: string, holds: string
   [
     'array',
     'HAUAAAMBYQEBAQAAAAAAAAACAgAAAAAAAARAAwH9/////////0OEABthIHN0cmluZyB0aGF0IGlzIGEgbG9uZyBvbmUOACBlEZwNciFf',
-    'array',
+    'array 0 a 1 1 2 2.5 3 -3 900 a string that is a long one',
   ],
 ];
 

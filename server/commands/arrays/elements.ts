@@ -1,0 +1,177 @@
+/** Commands that read, write and delete elements of an array by their indexes. */
+import { INDEX_MAX, indexOfName, nameOfIndex, parseIndex } from '../../collections/array-names.js';
+import { replyFault } from '../../collections/reply-fault.js';
+import { ARRAY, type SparseArray } from '../../collections/sparse-array.js';
+import { eachOf, ITEMS_A_STEP, type Work } from '../../collections/work.js';
+import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { keyword } from '../arguments/words.js';
+import type { CommandRow } from '../command.js';
+import { SYNTAX_ERROR, wrongArity } from '../errors.js';
+import { onKey } from '../on-key.js';
+import {
+  INVALID_INDEX,
+  type IndexRange,
+  indexesIn,
+  limitOf,
+  rangeIn,
+  writeIndex,
+  writePair,
+  writeValue,
+} from './indexes.js';
+import { making, onArray } from './on-array.js';
+
+/** As in Redis: holes are answered too, so a short request could ask for any length. */
+const RANGE_MAX = 1_000_000n;
+
+function firstIndexOf(args: readonly Buffer[]): bigint | string {
+  const first = parseIndex(args[2]);
+  if (first === undefined) return INVALID_INDEX;
+  return first + BigInt(args.length - 4) > INDEX_MAX ? 'ERR array index overflow' : first;
+}
+
+/** For a command whose arguments are pairs. `step`: 2 if only the first of each is an index. */
+function pairedIndexes(name: string, step: number): (args: readonly Buffer[]) => bigint[] | string {
+  return (args) => (args.length % 2 === 0 ? (indexesIn(args, 2, step) ?? INVALID_INDEX) : wrongArity(name));
+}
+
+function scanOf(args: readonly Buffer[]): (IndexRange & { readonly limit: number }) | string {
+  const range = rangeIn(args);
+  if (typeof range === 'string') return range;
+  if (args.length === 4) return { ...range, limit: Number.POSITIVE_INFINITY };
+  if (args.length !== 6) return wrongArity('arscan');
+  const limit = keyword(args[4]) === 'LIMIT' ? limitOf(args[5]) : SYNTAX_ERROR;
+  return typeof limit === 'string' ? limit : { ...range, limit };
+}
+
+/** A value or a null for each index of a range that fits into a reply. */
+export function* writeRange(out: ReplyBuffer, array: SparseArray, { start, end }: IndexRange): Work<void> {
+  const step = start <= end ? 1n : -1n;
+  let [next, written] = [start, 0];
+  const holesUpTo = function* (index: bigint): Work<void> {
+    for (let left = Number((index - next) * step); left > 0; left--) {
+      out.nullBulk();
+      if (++written % ITEMS_A_STEP === 0) yield;
+    }
+  };
+  for (const { name, value } of array.between(start, end)) {
+    const index = indexOfName(name);
+    if (index !== next) yield* holesUpTo(index);
+    out.bulk(value);
+    next = index + step;
+    if (++written % ITEMS_A_STEP === 0) yield;
+  }
+  yield* holesUpTo(end + step);
+}
+
+export const arrayElementCommands: readonly CommandRow[] = [
+  making(
+    onArray({
+      name: 'arset',
+      summary: 'Set values of an array, from an index on',
+      parse: firstIndexOf,
+      *run(array, first, { args, out }) {
+        const { size } = array;
+        yield* eachOf(args.slice(3).entries(), ([at, value]) => array.set(first + BigInt(at), value));
+        out.integer(array.size - size);
+        return undefined;
+      },
+    }),
+  ),
+  making(
+    onArray({
+      name: 'armset',
+      summary: 'Set values of an array, each at its index',
+      parse: pairedIndexes('armset', 2),
+      *run(array, indexes, { args, out }) {
+        const { size } = array;
+        yield* eachOf(indexes.entries(), ([at, index]) => array.set(index, args[3 + 2 * at]));
+        out.integer(array.size - size);
+        return undefined;
+      },
+    }),
+  ),
+  onKey(ARRAY, {
+    name: 'arget',
+    summary: 'Get the value at an index of an array',
+    run(array, { args, out }) {
+      const index = parseIndex(args[2]);
+      if (index === undefined) return INVALID_INDEX;
+      writeValue(out, array.get(index));
+      return undefined;
+    },
+  }),
+  onKey(ARRAY, {
+    name: 'armget',
+    summary: 'Get the values at several indexes of an array',
+    *run(array, { args, out }) {
+      const indexes = indexesIn(args, 2);
+      if (indexes === undefined) return INVALID_INDEX;
+      const values: (Buffer | undefined)[] = [];
+      yield* eachOf(indexes, (index) => values.push(array.get(index)));
+      const fault = replyFault(values.map((value) => value?.length ?? 0));
+      if (fault !== undefined) return fault;
+      out.array(values.length);
+      yield* eachOf(values, (value) => writeValue(out, value));
+      return undefined;
+    },
+  }),
+  onArray({
+    name: 'argetrange',
+    summary: 'Get the values in a range of indexes, and a null for each hole',
+    parse: rangeIn,
+    *run(array, range, { out }) {
+      const { start, end } = range;
+      const count = (start <= end ? end - start : start - end) + 1n;
+      if (count > RANGE_MAX) return `ERR range exceeds maximum of ${RANGE_MAX} items`;
+      out.array(Number(count));
+      yield* writeRange(out, array, range);
+      return undefined;
+    },
+  }),
+  onArray({
+    name: 'arscan',
+    summary: 'Get the indexes and values in a range, without its holes',
+    parse: scanOf,
+    *run(array, { start, end, limit }, { out }) {
+      const found = array.between(start, end, limit);
+      out.array(found.length);
+      yield* eachOf(found, (element) => writePair(out, element));
+      return undefined;
+    },
+  }),
+  onArray({
+    name: 'ardel',
+    summary: 'Delete the values at some indexes of an array',
+    parse: (args) => indexesIn(args, 2) ?? INVALID_INDEX,
+    *run(array, indexes, { out }) {
+      const { size } = array;
+      yield* eachOf(indexes, (index) => array.remove(nameOfIndex(index)));
+      out.integer(size - array.size);
+      return undefined;
+    },
+  }),
+  onArray({
+    name: 'ardelrange',
+    summary: 'Delete the values in ranges of indexes',
+    parse: pairedIndexes('ardelrange', 1),
+    *run(array, ends, { out }) {
+      const { size } = array;
+      for (let at = 0; at < ends.length; at += 2) {
+        yield* eachOf(array.between(ends[at], ends[at + 1]), ({ name }) => array.remove(name));
+        if ((at + 2) % ITEMS_A_STEP === 0) yield;
+      }
+      out.integer(size - array.size);
+      return undefined;
+    },
+  }),
+  onKey(ARRAY, {
+    name: 'arlen',
+    summary: 'Get the highest index of an array, plus one',
+    run: (array, { out }) => void writeIndex(out, array.length),
+  }),
+  onKey(ARRAY, {
+    name: 'arcount',
+    summary: 'Count the values of an array',
+    run: (array, { out }) => void out.integer(array.size),
+  }),
+];
