@@ -22,6 +22,8 @@ export const SIBLINGS_BYTES_MAX = 4 * VALUE_BYTES_MAX;
 /** What is shown of an element of a collection. */
 export const ELEMENT_BYTES_MAX = 2048;
 
+/** The page looks into a longer collection only after a click: its lead may have to read all of it first. */
+export const UNASKED_ELEMENTS_MAX = 20_000;
 /** Keys or elements on a page, as far as a scan can tell. */
 export const PAGE_SIZE = 50;
 /** How many keys one `SCAN` looks at where few match, and how many of these one request sends. */

@@ -64,6 +64,8 @@ export class AnswerTimes {
     us: number,
     { address, name }: { readonly address: string; readonly name: string },
   ): void {
+    // Reports wait for all nodes, and an open console would fill the log with them. `EXEC` has the flag in Redis, and is slow by itself here.
+    if (command.row.flags.includes('skip_slowlog') && command.fullName !== 'exec') return;
     this.spikes.note(command.row.flags.includes('fast') ? 'fast-command' : 'command', us);
     if (us < this.#logFromUs) return;
     // Only the arguments that the slow log keeps are read.

@@ -69,7 +69,7 @@ const COMMON = {
 /** A user sees only keys that it may read. */
 const OF_KEYS = {
   ...COMMON,
-  flags: ['readonly', 'noscript', 'no_multi'],
+  flags: ['readonly', 'noscript', 'skip_slowlog', 'no_multi'],
   categories: ['@read', '@slow'],
 } as const satisfies Partial<CommandRow>;
 
@@ -84,7 +84,7 @@ export const insightSubcommands: readonly CommandRow[] = [
     ...COMMON,
     name: 'history',
     // As `INFO`, which tells the same of one node.
-    flags: ['noscript', 'no_multi', 'stale'],
+    flags: ['noscript', 'skip_slowlog', 'no_multi', 'stale'],
     categories: ['@slow', '@dangerous'],
     summary: 'Tells throughput, latencies, memory, disk and events of the whole cluster in the last hour, as JSON',
     arguments: [
@@ -109,7 +109,7 @@ export const insightSubcommands: readonly CommandRow[] = [
   {
     ...COMMON,
     name: 'slowlog',
-    flags: ['admin', 'noscript', 'no_multi', 'stale'],
+    flags: ['admin', 'noscript', 'skip_slowlog', 'no_multi', 'stale'],
     categories: ['@admin', '@slow', '@dangerous'],
     summary: 'Tells the last requests that took long at any node, as JSON',
     run: counted(({ slowRequests }, { count }) => slowRequests.report(count)),

@@ -234,7 +234,7 @@ const subcommands: readonly CommandRow[] = [
     ...ADMIN,
     name: 'status',
     arity: 2,
-    flags: ['admin', 'noscript', 'stale'],
+    flags: ['admin', 'noscript', 'skip_slowlog', 'no_multi', 'stale'],
     complexity: 'O(N) where N is the number of nodes, all of which are asked',
     summary: 'Tells as JSON whether all is well, as `cartwheel status` does, and who has which partition',
     tips: ['nondeterministic_output'],

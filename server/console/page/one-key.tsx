@@ -3,14 +3,12 @@ import { useState } from 'preact/hooks';
 import type { NamedKey } from '../../insight/report-fields.js';
 import { bytesText } from '../../status/amounts.js';
 import type { Copies, Excerpt, KeyView, Replica, Version } from '../api-fields.js';
+import { UNASKED_ELEMENTS_MAX } from '../limits.js';
 import { ask, useAsked } from './ask.js';
 import { Pager, usePages } from './pages.js';
 import { Answered, Bytes, Card, type Column, countOf, Name, Quiet, spanText, Table, timeText } from './parts.js';
 import { Groups } from './queues-view.js';
 import { letterOf, Siblings } from './siblings.js';
-
-/** To page through a longer collection, its lead first reads all of it, and clients notice that. */
-const UNASKED_ELEMENTS_MAX = 20_000;
 
 export function OneKey({ named }: { named: NamedKey }) {
   const [readings, setReadings] = useState(0);
@@ -39,7 +37,7 @@ export function OneKey({ named }: { named: NamedKey }) {
           )}
         </Answered>
       </Card>
-      {view.answer?.type === 'stream' && <Groups of={[named]} />}
+      {view.answer?.type === 'stream' && <Groups of={[{ ...named, length: view.answer.length ?? 0 }]} />}
       {view.answer && <Replicas view={view.answer} />}
     </>
   );
@@ -129,7 +127,7 @@ function agreementOf({ areEqual, replicas }: Copies): string {
 function Held({ version, view: { siblings } }: { version: Version; view: KeyView }) {
   const sibling = siblings.length > 1 ? siblings.findIndex(({ sha256 }) => sha256 === version.sha256) : -1;
   return (
-    <div title={`dot ${version.dot}`}>
+    <div class="held" title={`dot ${version.dot}`}>
       {sibling >= 0 && <span class="tag busy">{letterOf(sibling)}</span>}{' '}
       {version.isDeletion ? 'a deletion' : bytesText(version.bytes)} of {timeText(version.written)}{' '}
       {!version.isDeletion && <code class="quiet">{version.sha256.slice(0, 8)}</code>}{' '}

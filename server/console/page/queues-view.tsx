@@ -1,9 +1,10 @@
+import { useState } from 'preact/hooks';
 import type { NamedKey, Queue } from '../../insight/report-fields.js';
 import { countText } from '../../status/amounts.js';
 import type { Group } from '../api-fields.js';
-import { STREAMS_MAX } from '../limits.js';
+import { STREAMS_MAX, UNASKED_ELEMENTS_MAX } from '../limits.js';
 import { ask, useAsked } from './ask.js';
-import { Answered, Card, type Column, KeyLink, Name, Quiet, Silent, Table } from './parts.js';
+import { Answered, Card, type Column, countOf, KeyLink, Name, Quiet, Silent, Table } from './parts.js';
 import type { ViewProps } from './view-props.js';
 
 const PAUSE_MS = 5000;
@@ -45,13 +46,22 @@ export function QueuesView({ nodes }: ViewProps) {
   );
 }
 
-export function Groups({ of }: { of: readonly NamedKey[] }) {
+export function Groups({ of }: { of: readonly (NamedKey & { readonly length: number })[] }) {
+  const [areAllWanted, setAllWanted] = useState(false);
+  const wanted = of.filter(({ length }) => areAllWanted || length <= UNASKED_ELEMENTS_MAX);
   // In an order that stays while their lengths change.
-  const streams = of.map(({ db, key }) => ({ db, key })).sort((a, b) => a.db - b.db || (a.key < b.key ? -1 : 1));
+  const streams = wanted.map(({ db, key }) => ({ db, key })).sort((a, b) => a.db - b.db || (a.key < b.key ? -1 : 1));
   const groups = useAsked(() => ask('groups', { streams }), streams, PAUSE_MS);
   return (
     <Card title="Groups of consumers" note="pending: delivered, and not acknowledged">
-      <Answered asked={groups}>{(rows) => <Table rows={rows} columns={GROUP_COLUMNS} empty="No groups." />}</Answered>
+      {wanted.length > 0 && (
+        <Answered asked={groups}>{(rows) => <Table rows={rows} columns={GROUP_COLUMNS} empty="No groups." />}</Answered>
+      )}
+      {wanted.length < of.length && (
+        <button type="button" onClick={() => setAllWanted(true)}>
+          Read those of {countOf(of.length - wanted.length, 'long stream')}
+        </button>
+      )}
     </Card>
   );
 }

@@ -63,7 +63,7 @@ function partOf({ usedBytes, maxBytes }: Use): number {
 }
 
 function fullText({ fullInS, evicts }: Use) {
-  if (fullInS === null) return <span class="quiet">not in sight</span>;
+  if (fullInS === null) return <span class="quiet">no steady growth</span>;
   if (evicts) return `in ${spanText(fullInS)}, then keys are evicted`;
   return <span class={fullInS < SOON_S ? 'tag poor' : undefined}>in {spanText(fullInS)}</span>;
 }

@@ -137,6 +137,7 @@ test.serial('HTML that clients wrote is text in every view, on a phone too', asy
   };
   await page.goto(`${address}#view=load`);
   await shown(page, 'Slow requests', HTML);
+  t.notRegex(String(await client.slowlog('GET', 1000)), /DYNAMO/);
   await isHarmless();
   await open(page, 'Queues');
   await shown(page, 'Queues', `list${HTML}list10`);
