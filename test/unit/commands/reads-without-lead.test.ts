@@ -5,7 +5,7 @@ import { LiveServer, type RawClient } from './live-server.js';
 /** Makes a collection large. */
 const LONG_WORD = 'x'.repeat(20_000);
 
-/** Commands that only read, with keys of two sizes for each type: `h`, `l`, `s`, `z`, `x` and `geo`; `k`, `n` and `hll` are strings. */
+/** Commands that only read, with keys of two sizes for each type: `h`, `l`, `s`, `z`, `x`, `a` and `geo`; `k`, `n` and `hll` are strings. */
 const READS = `
   BITCOUNT k | BITFIELD_RO k GET u8 0 | BITPOS k 1 | DUMP k | DUMP h | EXISTS k h | EXPIRETIME h | GEODIST geo 1 2 | GEOHASH geo 1
   GEOPOS geo 1 | GEORADIUS_RO geo 1 1 9 km | GEORADIUSBYMEMBER_RO geo 1 9 km | GEOSEARCH geo FROMMEMBER 1 BYRADIUS 9 km | GET k
@@ -19,7 +19,8 @@ const READS = `
   ZDIFF 2 z z2 | ZINTER 2 z z2 | ZINTERCARD 2 z z2 | ZLEXCOUNT z - + | ZMSCORE z 1 | ZRANDMEMBER z | ZRANGE z 0 -1
   ZRANGEBYLEX z - + | ZRANGEBYSCORE z 0 9 | ZRANK z 1 | ZREVRANGE z 0 -1 | ZREVRANGEBYLEX z + - | ZREVRANGEBYSCORE z 9 0
   ZREVRANK z 1 | ZSCAN z 0 | ZSCORE z 1 | ZUNION 2 z z2 | HTTL h FIELDS 1 1 | HPTTL h FIELDS 1 1 | HEXPIRETIME h FIELDS 1 1
-  HPEXPIRETIME h FIELDS 1 1`
+  HPEXPIRETIME h FIELDS 1 1 | ARGET a 1 | ARMGET a 1 2 | ARGETRANGE a 0 2 | ARSCAN a 0 9 | ARLEN a | ARCOUNT a | ARNEXT a
+  ARLASTITEMS a 2 | ARGREP a - + MATCH 1 | AROP a 0 9 SUM | ARINFO a`
   .split(/[|\n]/)
   .map((line) => line.trim())
   .filter((line) => line !== '');
@@ -29,6 +30,7 @@ const OTHERS = /^(dbsize|keys|lolwut|randomkey|scan|clusterscan|eval_ro|evalsha_
 
 /** Adds an element. */
 const FILLING: Readonly<Record<string, (at: number, word: string) => string>> = {
+  a: (_at, word) => `ARINSERT a ${word}`,
   h: (_at, word) => `HSET h ${word} v`,
   l: (_at, word) => `RPUSH l ${word}`,
   s: (_at, word) => `SADD s ${word}`,
