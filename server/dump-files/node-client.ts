@@ -50,12 +50,13 @@ export class NodeClient {
     socket.on('close', () => this.#fail('has closed the connection'));
   }
 
-  /** Rejects if the node can't be reached, or refuses the login. */
-  static async open({ host, port, credentials, tls }: NodeAddress): Promise<NodeClient> {
+  /** Rejects if the node can't be reached, or refuses the login. `signal` closes the connection, now or later. */
+  static async open({ host, port, credentials, tls }: NodeAddress, signal?: AbortSignal): Promise<NodeClient> {
     const socket = tls === undefined ? connect({ host, port }) : connectSecurely({ ...tls, host, port });
     // Many commands at once leave in several packets. The last one must not wait until the node has confirmed the others.
     socket.setNoDelay();
     const client = new NodeClient(socket, `${host}:${port}`);
+    signal?.addEventListener('abort', () => client.close(), { once: true });
     const reply = await (credentials === undefined
       ? client.ask('PING')
       : client.ask('AUTH', ...loginWords(credentials)));

@@ -83,7 +83,7 @@ const CAUSES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     arring: 'arring',
     arseek: 'arseek',
   },
-  g: { del: 'getdel getex delex delifeq', restore: 'restore', copy_to: 'copy' },
+  g: { del: 'getdel getex delex delifeq', restore: 'restore restore-asking', copy_to: 'copy' },
 };
 
 const EVENTS: ReadonlyMap<string, EventName> = new Map(
@@ -114,7 +114,7 @@ const EVEN_UNCHANGED: readonly string[] = ['append', 'ltrim'];
 const LOOKING: readonly string[] = ['getdel', 'getex', 'bitfield', 'xread', 'xack'];
 /** They tell of no other missing key that they read. */
 const SILENT: readonly string[] = [
-  ...['rename', 'renamenx', 'move', 'restore', 'msetnx', 'setrange', 'smove', 'incrbyfloat'],
+  ...['rename', 'renamenx', 'move', 'restore', 'restore-asking', 'msetnx', 'setrange', 'smove', 'incrbyfloat'],
   ...['lmove', 'rpoplpush', 'blmove', 'brpoplpush'],
 ];
 
@@ -123,13 +123,13 @@ type EventsOf = (deeds: readonly Deed[], command: string) => KeyEvent[];
 /** All others cause the events of each thing that they do. */
 const OTHERWISE: ReadonlyMap<string, EventsOf> = new Map([
   ...rows(storing, 'bitop sort sinterstore sunionstore sdiffstore zrangestore zunionstore zinterstore zdiffstore'),
-  ...rows(storing, 'geosearchstore georadius georadiusbymember restore copy'),
+  ...rows(storing, 'geosearchstore georadius georadiusbymember restore restore-asking copy'),
   ...rows(taking('g rename_from', 'g rename_to'), 'rename renamenx'),
   ...rows(taking('g move_from', 'g move_to'), 'move'),
   ...rows(moving, 'lmove rpoplpush blmove brpoplpush'),
 ]);
 /** They make a new key also in place of an old one. */
-const RENEWING: readonly string[] = ['restore', 'copy'];
+const RENEWING: readonly string[] = ['restore', 'restore-asking', 'copy'];
 
 /** The events of what a command has done in one step, in their order. */
 export const eventsOf: EventsOf = (deeds, command) => {

@@ -1,21 +1,27 @@
 /** Writes the file that a source sends first into the cluster. */
 import type { KeyImport } from '../dump-files/import-keys.js';
 import { type FileEntry, FileParser } from '../rdb/file-parser.js';
+import type { Share } from './cluster-keys.js';
 import { Unfollowable } from './fault.js';
 import type { Target } from './target.js';
+import type { PlacedKey } from './touched-keys.js';
 
 /** More than an import has under way at once. */
 const RECENT_MAX = 1024;
 
 export class CopiedFile {
+  /** Keys that were not written, because their slots move. */
+  readonly moving: PlacedKey[] = [];
   readonly #target: Target;
+  readonly #share: Share | undefined;
   readonly #parser = new FileParser();
   /** What may not be written yet. */
   #recent: FileEntry[] = [];
   /** What has written them. */
   #keys: KeyImport | undefined;
 
-  constructor(target: Target) {
+  constructor(target: Target, share: Share | undefined) {
+    this.#share = share;
     this.#target = target;
   }
 
@@ -35,9 +41,15 @@ export class CopiedFile {
       for (const entry of entries) {
         if (this.#recent.length === 2 * RECENT_MAX) this.#recent = this.#recent.slice(RECENT_MAX);
         this.#recent.push(entry);
-        await this.#surely((keys) => keys.take(entry));
+        await this.#surely((keys) => this.#write(keys, entry));
       }
     });
+  }
+
+  #write(keys: KeyImport, entry: FileEntry): Promise<void> {
+    if (entry.kind !== 'key' || this.#share?.owns(entry) !== false) return keys.take(entry);
+    this.moving.push({ db: entry.db, name: Buffer.from(entry.name) });
+    return Promise.resolve();
   }
 
   /** If the node has died, what was under way is written again through another connection. */
@@ -45,7 +57,8 @@ export class CopiedFile {
     for (;;) {
       const keys = await this.#target.keys();
       try {
-        if (this.#keys !== undefined && this.#keys !== keys) for (const entry of this.#recent) await keys.take(entry);
+        if (this.#keys !== undefined && this.#keys !== keys)
+          for (const entry of this.#recent) await this.#write(keys, entry);
         this.#keys = keys;
         await work(keys);
         return;

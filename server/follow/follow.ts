@@ -9,7 +9,7 @@ import { FOLLOW_USAGE, type FollowOptions, readFollowOptions } from './follow-op
 import { INSIDE } from './follower-process.js';
 import type { FollowedSource, FollowNote } from './following.js';
 import { followInside } from './inside.js';
-import { mastersOf } from './masters.js';
+import { SourceNodes } from './source-nodes.js';
 import { StateLine } from './state-line.js';
 
 const EXIT_AT_ONCE = 130;
@@ -33,7 +33,7 @@ export async function runFollow(argv: readonly string[]): Promise<number> {
 
 async function follow({ source, address, mode }: FollowOptions): Promise<number> {
   // First: if that fails, nothing changes here.
-  const masters = await mastersOf(source).catch((error: unknown) => {
+  const nodes = await SourceNodes.of(source).catch((error: unknown) => {
     throw new ErrorAtAddress(error);
   });
   const client = await NodeClient.open(address);
@@ -49,13 +49,23 @@ async function follow({ source, address, mode }: FollowOptions): Promise<number>
   const state = await stateHere();
   client.close();
   const open = (): Promise<NodeClient> => NodeClient.open(address);
-  const copying = new Copying({ open, masters, id, merges: state.source?.merges === true, note: state.note });
+  const onAnew = (reason: string): void => complain('cartwheel follow', reason);
+  const copying = new Copying({
+    open,
+    source,
+    nodes,
+    id,
+    merges: state.source?.merges === true,
+    note: state.note,
+    onAnew,
+  });
   let isOver = false;
   const stopBy = (signal: NodeJS.Signals, ends: boolean): void => {
     process.on(signal, () => {
       if (isOver) process.exit(EXIT_AT_ONCE);
       isOver = ends;
-      copying.stop();
+      if (ends) copying.finish();
+      else copying.stop();
     });
   };
   stopBy('SIGINT', true);
@@ -84,7 +94,7 @@ async function endAt(address: NodeAddress): Promise<void> {
   if (reply instanceof Error) throw reply;
 }
 
-function tellResult({ target, followers }: Copying): number {
+function tellResult({ target, followers, doubt }: Copying): number {
   const print = (text: string, count: number): void => {
     if (count > 0) process.stdout.write(`${text}: ${countText(count)}\n`);
   };
@@ -104,7 +114,6 @@ function tellResult({ target, followers }: Copying): number {
     for (const example of replay?.examples ?? []) complain('cartwheel follow', example);
   }
   for (const example of target.examples) complain('cartwheel follow', example);
-  const isWhole = followers.length > 0 && followers.every(({ replay }) => replay !== undefined);
-  if (!isWhole) complain('cartwheel follow', 'the copy is not complete');
-  return isWhole && target.total('refused') === 0 ? 0 : 1;
+  if (doubt !== undefined) complain('cartwheel follow', doubt);
+  return doubt === undefined && target.total('refused') === 0 ? 0 : 1;
 }

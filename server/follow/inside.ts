@@ -5,7 +5,7 @@ import { Copying } from './copying.js';
 import { TakenOver, Unfollowable } from './fault.js';
 import { INSIDE_VARIABLE, type InsideSource, PIPES } from './follower-process.js';
 import type { FollowedSource, FollowNote } from './following.js';
-import { mastersOf } from './masters.js';
+import { SourceNodes } from './source-nodes.js';
 
 /** For the log of the node. */
 function say(reason: string): void {
@@ -29,8 +29,18 @@ export async function followInside(): Promise<number> {
   };
   process.on('SIGINT', () => undefined);
   try {
-    const masters = await mastersOf(address);
-    const copying = new Copying({ open, masters, id, merges: state.source.merges, note: state.note, onFault: say });
+    const nodes = await SourceNodes.of(address);
+    const { source, note } = state;
+    const copying = new Copying({
+      open,
+      source: address,
+      nodes,
+      id,
+      merges: source.merges,
+      note,
+      onFault: say,
+      onAnew: say,
+    });
     process.on('SIGTERM', () => copying.stop());
     await copying.run();
     return 0;

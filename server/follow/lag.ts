@@ -9,6 +9,8 @@ export class Lag {
   /** How much the source had written, and when. */
   #samples: { readonly offset: number; readonly atMs: number }[] = [];
 
+  #isAsking = false;
+
   constructor(ask: () => Promise<number>) {
     this.#ask = ask;
   }
@@ -16,7 +18,10 @@ export class Lag {
   /** Asks the source how much it has written. To be called every second. */
   async look(): Promise<void> {
     const atMs = performance.now();
+    if (this.#isAsking) return;
+    this.#isAsking = true;
     const offset = await this.#ask().catch(() => undefined);
+    this.#isAsking = false;
     if (offset === undefined) return;
     this.#samples = this.#samples.filter((sample) => sample.offset > this.applied).slice(-SAMPLES_MAX);
     this.#samples.push({ offset, atMs });

@@ -7,13 +7,13 @@
  */
 import type { NodeClient, NodeReply } from '../dump-files/node-client.js';
 import { isPassing, patiently } from '../dump-files/patience.js';
-import { foreignKind } from '../rdb/foreign-values.js';
-import { unsealed } from '../rdb/payload.js';
+import type { Share } from './cluster-keys.js';
 import { CopyNeeded, Unfollowable } from './fault.js';
 import { type SourceCommand, wordsOf } from './source-parser.js';
 import type { Target } from './target.js';
-import { keyId, type PlacedKey, type TouchedKeys } from './touched-keys.js';
+import { keyId, keyOfId, type PlacedKey, type TouchedKeys } from './touched-keys.js';
 import type { ReadValue, ValueReader } from './value-reader.js';
+import { writeValues } from './write-values.js';
 
 /** So many commands run together at most, unless the source ran more in one transaction. */
 const TOGETHER_MAX = 1000;
@@ -26,7 +26,6 @@ const READ_AT_ONCE = 512;
 const READ_BYTES = 8 * 1024 * 1024;
 const UNKNOWN_COMMAND = /^ERR unknown (?:sub)?command/;
 const EXAMPLES_MAX = 20;
-const NOTHING = Buffer.alloc(0);
 /** The source sends these only for a key that is there. */
 const ABOUT_EXPIRY: readonly string[] = ['pexpireat', 'expireat', 'pexpire', 'expire', 'persist'];
 const UNHEARD: readonly string[] = ['ping', 'replconf', 'select'];
@@ -45,6 +44,8 @@ interface Step {
   readonly dbAfter: number;
   /** The offset behind it. */
   readonly end: number;
+  /** Those of the share, when it was taken. */
+  readonly changes: number | undefined;
 }
 
 /** What became of a step. */
@@ -60,6 +61,8 @@ export interface ReplayParts {
   readonly target: Target;
   readonly keys: TouchedKeys;
   readonly reader: ValueReader;
+  /** Undefined: the source is in no cluster. */
+  readonly share?: Share | undefined;
 }
 
 /** Where a replay begins. */
@@ -134,14 +137,16 @@ export class Replay {
       this.#transaction.push(command);
       if (command.name !== 'exec') return;
     }
-    const commands = this.#transaction.length > 0 ? this.#transaction.slice(1, -1) : [command];
+    const { share } = this.#parts;
+    const all = this.#transaction.length > 0 ? this.#transaction.slice(1, -1) : [command];
+    const commands = share === undefined ? all : all.filter((each) => !share.isAside(each));
     this.#transaction = [];
     const db = this.#db;
     for (const each of commands) if (each.name === 'select') this.#db = Number(wordsOf(each)[1]);
     if (!this.#known.has(this.#db)) await this.#checkDatabase(this.#db);
     if (commands.some(({ name }) => !UNHEARD.includes(name))) {
       const bytes = commands.reduce((sum, each) => sum + each.bytes.length, 0);
-      await this.#takeStep({ commands, bytes, db, dbAfter: this.#db, end: command.end });
+      await this.#takeStep({ commands, bytes, db, dbAfter: this.#db, end: command.end, changes: share?.changes() });
     }
     this.#position = command.end;
     if (this.#isIdle) this.#note(this.#position, this.#db);
@@ -151,6 +156,24 @@ export class Replay {
   goOn(offset: number): void {
     this.#transaction = [];
     this.#isOldUntil = offset;
+  }
+
+  /** Has keys read from the source. */
+  doubt(keys: Iterable<PlacedKey>): void {
+    for (const key of keys) this.#stale.set(keyId(key), key);
+  }
+
+  /** A value of this source is written here. */
+  holds({ key, offset }: ReadValue): void {
+    this.#ahead.set(keyId(key), offset);
+    this.#aheadMax = Math.max(this.#aheadMax, offset);
+  }
+
+  /** Another server has taken the place of the source. It may never have got what values hold that are ahead. */
+  doubtAhead(): void {
+    this.doubt([...this.#ahead].flatMap(([id, offset]) => (offset > this.#position ? keyOfId(id) : [])));
+    this.#ahead.clear();
+    this.#aheadMax = 0;
   }
 
   /** To be called when nothing more has come for now: runs what waits, and reads what has to be read. */
@@ -215,14 +238,17 @@ export class Replay {
       commands.push(...step.commands);
       db = step.dbAfter;
     }
-    this.#pass({ commands, bytes: this.#waitingBytes, db: first.db, dbAfter: db, end: last.end }, client);
+    this.#pass(
+      { commands, bytes: this.#waitingBytes, db: first.db, dbAfter: db, end: last.end, changes: first.changes },
+      client,
+    );
     this.#waiting = [];
     this.#waitingCommands = this.#waitingBytes = 0;
   }
 
   get #mayLeaveOut(): boolean {
     const oldUntil = Math.max(this.#start.wasRunUntil, this.#isOldUntil);
-    return this.#ahead.size > 0 || this.#isStale || this.#position < oldUntil;
+    return this.#ahead.size > 0 || this.#isStale || this.#position < oldUntil || this.#parts.share !== undefined;
   }
 
   /** Whether a step is not to run: its keys hold more already, or will be read. `isUnknown`: it can't run here. */
@@ -238,9 +264,14 @@ export class Replay {
     }
     const isOld = step.end <= this.#isOldUntil && step.commands.some(({ name }) => ABOUT_EXPIRY.includes(name));
     const isRead = touched.some((key) => this.#stale.has(keyId(key)) || this.#isAhead(key, step));
-    if (!wasRun && !isOld && !isRead && !isUnknown) return false;
+    if (this.#areOwn(touched) && !wasRun && !isOld && !isRead && !isUnknown) return false;
     this.#markStale(step, touched);
     return true;
+  }
+
+  #areOwn(keys: readonly PlacedKey[]): boolean {
+    const { share } = this.#parts;
+    return share === undefined || keys.every(share.owns);
   }
 
   #markStale(step: Step, touched: readonly PlacedKey[]): void {
@@ -253,7 +284,9 @@ export class Replay {
   }
 
   #pass(step: Step, client: NodeClient): void {
-    const isSelected = client === this.#client && step.db === this.#selected;
+    const { share } = this.#parts;
+    // Other masters use the same connection.
+    const isSelected = share === undefined && client === this.#client && step.db === this.#selected;
     if (!isSelected) client.ask('SELECT', `${step.db}`).catch(() => undefined);
     this.#client = client;
     // If a transaction fails, what it selects is not selected.
@@ -265,7 +298,9 @@ export class Replay {
     const answered = (reply: NodeReply): void => {
       const replies = isTransaction ? (Array.isArray(reply) ? (reply as readonly NodeReply[]) : undefined) : [reply];
       const isFine = replies?.some((each, at) => isFault(step.commands[at], each)) === false;
-      if (!isFine || this.#doubted.length > 0) this.#doubted.push({ step, replies, queued: isTransaction ? all : [] });
+      const mayHaveMoved = step.changes !== share?.changes();
+      if (!isFine || mayHaveMoved || this.#doubted.length > 0)
+        this.#doubted.push({ step, replies, queued: isTransaction ? all : [] });
       else if (!this.#isStale) this.#note(step.end, step.dbAfter);
       this.count += step.commands.length;
       this.#underWay--;
@@ -289,6 +324,9 @@ export class Replay {
         if (refusals[at] instanceof Error) this.#explain(command.name, refusals[at]);
         if (touched === 'all') {
           if (hasFailed) throw new CopyNeeded('it is not known whether databases were flushed or swapped');
+        } else if (!this.#areOwn(touched)) {
+          // It may have run on a value that was read meanwhile.
+          this.doubt(touched);
         } else if (hasFailed || touched.some((key) => this.#stale.has(keyId(key)))) {
           this.#markStale({ ...step, commands: [command] }, touched);
         }
@@ -310,44 +348,24 @@ export class Replay {
   }
 
   async #readAnew(some: readonly PlacedKey[]): Promise<void> {
-    const values = await Promise.all(some.map((key) => this.#parts.reader.read(key)));
-    const bytes = values.reduce((sum, { payload }) => sum + (payload?.length ?? 0), 0);
-    this.#atOnce = Math.ceil(Math.min(READ_AT_ONCE, (READ_BYTES * some.length) / Math.max(1, bytes)));
-    // If the node has died, they stay stale.
-    const isWritten = await this.#parts.target
-      .alone(() => this.#write(values))
-      .then(
-        () => true,
-        () => false,
-      );
-    if (!isWritten) return;
-    this.keysRead += values.length;
-    for (const { key, offset } of values) {
-      this.#stale.delete(keyId(key));
-      this.#ahead.set(keyId(key), offset);
-      this.#aheadMax = Math.max(this.#aheadMax, offset);
+    const { share, reader } = this.#parts;
+    if (share !== undefined) {
+      await share.renew(some, (values) => this.#write(values));
+      return;
     }
+    const values = await Promise.all(some.map((key) => reader.read(key)));
+    if (await this.#write(values)) for (const value of values) this.holds(value);
   }
 
-  async #write(values: readonly ReadValue[]): Promise<void> {
-    const keys = await this.#parts.target.keys();
-    const gone = new Map<number, Buffer[]>();
-    for (const { key, payload, expiryMs } of values) {
-      const isThere = payload !== undefined && (expiryMs === 0 || expiryMs > Date.now());
-      const { bytes, version } = (isThere && unsealed(payload)) || { bytes: NOTHING, version: 0 };
-      // There are no values of modules here.
-      if (bytes.length === 0 || foreignKind({ type: bytes[0], version }) !== undefined) {
-        gone.set(key.db, [...(gone.get(key.db) ?? []), key.name]);
-      } else {
-        await keys.take({ kind: 'key', ...key, type: bytes[0], value: bytes.subarray(1), version, expiryMs });
-      }
-    }
+  /** False: the node has died, and they stay stale. */
+  async #write(values: readonly ReadValue[]): Promise<boolean> {
+    const bytes = values.reduce((sum, { payload }) => sum + (payload?.length ?? 0), 0);
+    this.#atOnce = Math.ceil(Math.min(READ_AT_ONCE, (READ_BYTES * values.length) / Math.max(1, bytes)));
     this.#selected = -1;
-    for (const [db, names] of gone) {
-      await this.#ask('SELECT', `${db}`);
-      await this.#ask('DEL', ...names);
-    }
-    await keys.end();
+    if (!(await writeValues(this.#parts.target, values))) return false;
+    this.keysRead += values.length;
+    for (const { key } of values) this.#stale.delete(keyId(key));
+    return true;
   }
 
   async #copyFunctions(): Promise<void> {

@@ -66,7 +66,7 @@ export class SourceLink {
     return this.#spool.waiting;
   }
 
-  /** Rejects when the link is lost and all that had come was taken, or if the source refuses. */
+  /** Once a second there may be none. Rejects when the link is lost and all that had come was taken, or if the source refuses. */
   async take(): Promise<LinkEvent[]> {
     return this.#parser.push(await this.#spool.take()).flatMap((event): LinkEvent[] => {
       if (event.kind !== 'reply') return [event];
@@ -90,6 +90,8 @@ export class SourceLink {
   /** Tells the source how far this is: it waits for that with `WAIT`, and before it sends commands. */
   #acknowledge(): void {
     if (this.#socket.writable) this.#say('REPLCONF', 'ACK', `${this.applied}`);
+    // What became of the last commands is looked at even if no further ones come.
+    this.#spool.nudge();
   }
 
   /** Reads nothing more. What has come can still be taken. */

@@ -18,6 +18,7 @@ export class Spool {
   #written = 0;
   #read = 0;
   #fault: Error | undefined;
+  #isNudged = false;
   #wake: () => void = () => undefined;
 
   constructor(memoryBytesMax = MEMORY_BYTES_MAX) {
@@ -44,6 +45,12 @@ export class Spool {
     this.#wake();
   }
 
+  /** Ends a wait for bytes with none. */
+  nudge(): void {
+    this.#isNudged = true;
+    this.#wake();
+  }
+
   /** Nothing more comes. Who has taken all gets this error. */
   end(fault: Error): void {
     this.#fault ??= fault;
@@ -52,8 +59,10 @@ export class Spool {
 
   /** The next bytes, when there are some. */
   async take(): Promise<Buffer> {
+    this.#isNudged = false;
     while (this.waiting === 0) {
       if (this.#fault !== undefined) throw this.#fault;
+      if (this.#isNudged) return Buffer.alloc(0);
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });

@@ -62,6 +62,11 @@ function otherDatabase(name: string, words: readonly Buffer[]): number | undefin
   return at < 0 ? undefined : Number(words[at + 1]);
 }
 
+export function keyOfId(id: string): PlacedKey {
+  const at = id.indexOf(' ');
+  return { db: Number(id.slice(0, at)), name: Buffer.from(id.slice(at + 1), 'latin1') };
+}
+
 /** The same for the same key, and for no other. */
 export function keyId({ db, name }: PlacedKey): string {
   return `${db} ${name.toString('latin1')}`;

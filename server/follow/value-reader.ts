@@ -16,8 +16,10 @@ export interface ReadValue {
 }
 
 export class ValueReader {
-  readonly #address: NodeAddress;
+  #address: NodeAddress;
   #client: NodeClient | undefined;
+  #opening: Promise<NodeClient> | undefined;
+  #closing = new AbortController();
   #selected = 0;
   /** Before 7.0 a Redis tells only how long a key has left. */
   #tellsExpiry = true;
@@ -26,13 +28,24 @@ export class ValueReader {
     this.#address = address;
   }
 
-  /** Rejects if the source can't be reached, or refuses. */
-  async read(key: PlacedKey): Promise<ReadValue> {
+  get address(): NodeAddress {
+    return this.#address;
+  }
+
+  /** Another server has taken the place of the source. What is being read is rejected. */
+  turnTo(address: NodeAddress): void {
+    this.#address = address;
+    this.close();
+  }
+
+  /** Rejects if the source can't be reached, or refuses. `isAsking`: another master has said `ASK`. */
+  async read(key: PlacedKey, isAsking = false): Promise<ReadValue> {
     const client = await this.#open();
     const isElsewhere = key.db !== this.#selected;
     this.#selected = key.db;
     const asked = [
       ...(isElsewhere ? [client.ask('SELECT', `${key.db}`)] : []),
+      ...(isAsking ? [client.ask('ASKING')] : []),
       client.ask('MULTI'),
       client.ask('DUMP', key.name),
       client.ask(this.#tellsExpiry ? 'PEXPIRETIME' : 'PTTL', key.name),
@@ -63,13 +76,22 @@ export class ValueReader {
   }
 
   close(): void {
-    this.#client?.close();
+    this.#closing.abort();
     this.#client = undefined;
   }
 
   async #open(): Promise<NodeClient> {
     if (this.#client?.isOpen) return this.#client;
-    const client = await NodeClient.open(this.#address);
+    // Many keys are read at once.
+    this.#opening ??= this.#connect().finally(() => {
+      this.#opening = undefined;
+    });
+    return this.#opening;
+  }
+
+  async #connect(): Promise<NodeClient> {
+    this.#closing = new AbortController();
+    const client = await NodeClient.open(this.#address, this.#closing.signal);
     const known = await client.ask('COMMAND', 'INFO', 'pexpiretime');
     this.#tellsExpiry = Array.isArray(known) && Array.isArray(known[0]);
     this.#selected = 0;
