@@ -149,6 +149,7 @@ export class Server {
 
   /** Resets all counts and measurements (`CONFIG RESETSTAT`). */
   resetStatistics(): void {
+    this.times.slotLoads?.reset();
     this.statistics.reset(this.commands);
     this.latency.reset();
     this.insight.history.own.countsWereReset();

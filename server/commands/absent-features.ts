@@ -1,5 +1,5 @@
 /**
- * Commands about what is not there: modules and fail-over. They answer like a Redis without any.
+ * Commands about what is not there: modules, fail-over, and the insides of Redis. They answer like a Redis without any.
  */
 
 import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from './command.js';
@@ -41,5 +41,20 @@ export const absentFeatures: readonly CommandRow[] = [
     'failover',
     'there is no master to replace',
     'ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.',
+  ),
+  refusing(
+    'trimslots',
+    'a node drops by itself what it has handed over',
+    'ERR TRIMSLOTS is not needed: a node drops by itself the slots that it has handed over.',
+  ),
+  refusing(
+    'pfdebug',
+    'it serves the tests of Redis',
+    'ERR PFDEBUG serves the tests of Redis. GET shows the bytes of a HyperLogLog.',
+  ),
+  refusing(
+    'pfselftest',
+    'it serves the tests of Redis',
+    'ERR PFSELFTEST serves the tests of Redis, and there is none here.',
   ),
 ];

@@ -81,6 +81,11 @@ export const FAMILIES: readonly Family[] = [
     options: 'lua-replicate-commands lua-enable-deprecated-api=no lua-enable-insecure-api=no',
   },
   {
+    why: '`CLUSTER SLOT-STATS` tells the time and the traffic of slots too',
+    options: 'cluster-slot-stats-enabled=no',
+    effect: 'heard',
+  },
+  {
     why: '`REPLICAOF` logs in by them at the server that is copied',
     options: 'masterauth masteruser',
     effect: 'heard',
@@ -99,7 +104,7 @@ export const FAMILIES: readonly Family[] = [
       cluster-migration-barrier cluster-allow-replica-migration cluster-replica-validity-factor cluster-replica-no-failover
       cluster-require-full-coverage cluster-allow-reads-when-down cluster-allow-pubsubshard-when-down
       cluster-link-sendbuf-limit cluster-preferred-endpoint-type cluster-announce-human-nodename= cluster-blacklist-ttl
-      cluster-manual-failover-timeout cluster-compatibility-sample-ratio cluster-slot-stats-enabled
+      cluster-manual-failover-timeout cluster-compatibility-sample-ratio
       cluster-slot-migration-log-max-len cluster-slot-migration-handoff-max-lag-bytes
       cluster-slot-migration-write-pause-timeout cluster-slot-migration-max-archived-tasks
       cluster-slot-migration-sync-buffer-drain-timeout slot-migration-max-failover-repl-bytes cluster-ping-interval

@@ -6,6 +6,7 @@ import { COMMAND_PREFIX, type LatencyBook } from './latency-book.js';
 import type { LatencySpikes } from './latency-spikes.js';
 import { SLOW_ARGUMENTS_MAX } from './limits.js';
 import type { Recording } from './recording.js';
+import { SlotLoads } from './slot-loads.js';
 import type { SlowLog } from './slow-log.js';
 
 const US_PER_MS = 1000;
@@ -15,10 +16,14 @@ export class AnswerTimes {
   /** Hears of each command, with the bytes of its reply. */
   listener: ((command: Command, args: readonly Buffer[], us: number, replyBytes: number) => void) | undefined =
     undefined;
+  /** Undefined: they are not counted. */
+  slotLoads: SlotLoads | undefined = undefined;
   #isTracking = true;
   /** Only commands that took at least this long are slow for anybody. */
   #slowFromUs = Number.POSITIVE_INFINITY;
   #logFromUs = Number.POSITIVE_INFINITY;
+  /** From there on a command is slow, or counted for its slot: one comparison serves both. */
+  #closerFromUs = Number.POSITIVE_INFINITY;
 
   constructor(
     settings: Settings,
@@ -33,6 +38,9 @@ export class AnswerTimes {
       const spikesFromUs =
         latencyMonitorThreshold === 0 ? Number.POSITIVE_INFINITY : latencyMonitorThreshold * US_PER_MS;
       this.#slowFromUs = Math.min(this.#logFromUs, spikesFromUs);
+      const countsSlots = /yes|cpu|net/i.test(settings.config.foreign['cluster-slot-stats-enabled'] ?? '');
+      this.slotLoads = countsSlots ? (this.slotLoads ?? new SlotLoads()) : undefined;
+      this.#closerFromUs = countsSlots ? 0 : this.#slowFromUs;
     };
     settings.onChange(read);
     read();
@@ -49,6 +57,8 @@ export class AnswerTimes {
     command.totalUs += us;
     if (this.#isTracking) (command.recording ?? this.#record(command)).record(us);
     if (this.listener !== undefined) this.listener(command, args, us, replyBytes);
+    if (us < this.#closerFromUs) return;
+    this.slotLoads?.note(command, args, us, replyBytes);
     if (us >= this.#slowFromUs) this.#noteSlow(command, args, us, client);
   }
 

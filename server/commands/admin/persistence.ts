@@ -18,6 +18,12 @@ function save({ server, slot }: Call) {
 }
 
 function saveInBackground({ server, args, slot }: Call) {
+  if (args.length === 2 && keyword(args[1]) === 'CANCEL') {
+    const why = server.saves.isRunning
+      ? "can't be cancelled: it only brings to the disk what is written"
+      : 'is currently not in progress or scheduled';
+    return refuse(server, slot, `ERR Background saving ${why}`);
+  }
   if (args.length > 2 || (args.length === 2 && keyword(args[1]) !== 'SCHEDULE')) {
     return refuse(server, slot, SYNTAX_ERROR);
   }

@@ -29,14 +29,21 @@ function databaseSize({ server, connection, slot }: Call) {
   });
 }
 
+/** `FAILOVER` asks for nothing more: other nodes take over in any case. */
+const SHUTDOWN_WORDS = ['SAVE', 'NOSAVE', 'NOW', 'FORCE', 'ABORT', 'SAFE', 'FAILOVER'];
+
 function shutDown({ server, connection, args, slot }: Call) {
   const options = new Set(args.slice(1).map(keyword));
-  const isKnown = [...options].every((option) => ['SAVE', 'NOSAVE', 'NOW', 'FORCE', 'ABORT'].includes(option));
+  const isKnown = [...options].every((option) => SHUTDOWN_WORDS.includes(option));
   const isContradiction = options.has('SAVE') && options.has('NOSAVE');
   if (!isKnown || isContradiction || (options.has('ABORT') && args.length > 2)) {
     return refuse(server, slot, SYNTAX_ERROR);
   }
   if (options.has('ABORT')) return refuse(server, slot, 'ERR No shutdown in progress.');
+  // As a primary of a Valkey Cluster does.
+  if (options.has('SAFE') && !options.has('FORCE')) {
+    return refuse(server, slot, 'ERR SHUTDOWN SAFE is refused by a node that has slots. Leave out SAFE, or add FORCE.');
+  }
   // Success has no answer but the end of the connection.
   connection.replies.setMode('off', slot);
   slot.complete();

@@ -58,6 +58,7 @@ export const byItselfRows: readonly CommandRow[] = [
   refused('replicate', 'ERR To set a master the node must be empty and without assigned slots.'),
   refused('reset', "ERR CLUSTER RESET can't be called with master nodes containing keys"),
   refused('migrateslots'),
+  refused('syncslots'),
   refused('cancelslotmigrations', 'ERR No migrations ongoing'),
   answering('getslotmigrations', 'Tells of no migrations: slots move by themselves', (out) => out.array(0)),
   answering('bumpepoch', 'Answers that there is no later epoch', (out) => out.simple('STILL 0')),

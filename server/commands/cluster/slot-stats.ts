@@ -1,4 +1,4 @@
-/** `CLUSTER SLOT-STATS`: how many keys each slot has of which this node is the master. */
+/** `CLUSTER SLOT-STATS`: how many keys each slot has of which this node is the master, and what its commands have taken. */
 import { isLiveRecord } from '../../../cluster/memory/record.js';
 import { partitionOf, SLOT_COUNT, type Slot, slotOf } from '../../../cluster/ring/slots.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
@@ -7,6 +7,7 @@ import { failureText } from '../errors.js';
 import { subcommandFault } from '../subcommand-help.js';
 import { mapOf } from './shown-map.js';
 
+const KEY_COUNT = 'key-count';
 const NO_SLOT = 'ERR Invalid or out of range slot';
 
 /** Which slots are told, and in which order. */
@@ -16,10 +17,11 @@ interface Wanted {
   readonly limit: number;
   /** Absent: by their numbers. */
   readonly order?: 'ASC' | 'DESC';
+  readonly metric?: string;
 }
 
 /** What a request asks for; a string is the error. */
-function wantedOf(args: readonly Buffer[]): Wanted | string {
+function wantedOf(args: readonly Buffer[], metrics: readonly string[]): Wanted | string {
   const form = keyword(args[2]);
   if (form === 'SLOTSRANGE' && args.length === 5) {
     const [first, last] = args.slice(3).map(parseInt64);
@@ -27,11 +29,11 @@ function wantedOf(args: readonly Buffer[]): Wanted | string {
     if (first > last) return `ERR Start slot number ${first} is greater than end slot number ${last}`;
     return { first: Number(first), last: Number(last), limit: SLOT_COUNT };
   }
-  return form === 'ORDERBY' && args.length > 3 ? ordered(args) : subcommandFault(args.slice(0, 2));
+  return form === 'ORDERBY' && args.length > 3 ? ordered(args, metrics) : subcommandFault(args.slice(0, 2));
 }
 
-/** `ORDERBY KEY-COUNT [LIMIT count] [ASC|DESC]` */
-function ordered(args: readonly Buffer[]): Wanted | string {
+/** `ORDERBY metric [LIMIT count] [ASC|DESC]` */
+function ordered(args: readonly Buffer[], metrics: readonly string[]): Wanted | string {
   let limit: number | undefined;
   let order: Wanted['order'];
   for (let at = 4; at < args.length; at++) {
@@ -46,8 +48,9 @@ function ordered(args: readonly Buffer[]): Wanted | string {
     else if (['ASC', 'DESC', 'LIMIT'].includes(option)) return 'ERR Multiple filters of the same type are disallowed.';
     else return 'ERR syntax error';
   }
-  if (keyword(args[3]) !== 'KEY-COUNT') return 'ERR Unrecognized sort metric for ORDERBY.';
-  return { first: 0, last: SLOT_COUNT - 1, limit: limit ?? SLOT_COUNT, order: order ?? 'DESC' };
+  const metric = args[3].toString('latin1').toLowerCase();
+  if (!metrics.includes(metric)) return 'ERR Unrecognized sort metric for ORDERBY.';
+  return { first: 0, last: SLOT_COUNT - 1, limit: limit ?? SLOT_COUNT, order: order ?? 'DESC', metric };
 }
 
 function isSlot(number: bigint | undefined): number is bigint {
@@ -56,12 +59,15 @@ function isSlot(number: bigint | undefined): number is bigint {
 
 function runSlotStats(call: Call): void {
   const { server, slot, args } = call;
-  const wanted = wantedOf(args);
+  const wanted = wantedOf(args, [KEY_COUNT, ...Object.keys(server.times.slotLoads?.metrics ?? {})]);
   if (typeof wanted === 'string') refuse(server, slot, wanted, 'latin1');
   else void answer(call, wanted);
 }
 
-async function answer({ server, connection, slot }: Call, { first, last, limit, order }: Wanted): Promise<void> {
+async function answer(
+  { server, connection, slot }: Call,
+  { first, last, limit, order, metric }: Wanted,
+): Promise<void> {
   const { self, ranges } = mapOf(server, connection);
   const counts = new Map<Slot, number>();
   for (const range of ranges) {
@@ -76,14 +82,21 @@ async function answer({ server, connection, slot }: Call, { first, last, limit, 
     return;
   }
   const sign = order === 'ASC' ? 1 : order === 'DESC' ? -1 : 0;
-  const told = [...counts].sort(([a, few], [b, many]) => sign * (few - many) || a - b).slice(0, limit);
+  const loads = Object.entries(server.times.slotLoads?.metrics ?? {});
+  const ranking = loads.find(([name]) => name === metric)?.[1];
+  const rank = (at: Slot): number => Math.round(ranking?.[at] ?? counts.get(at) ?? 0);
+  const told = [...counts].sort(([a], [b]) => sign * (rank(a) - rank(b)) || a - b).slice(0, limit);
   slot.out.array(told.length);
   for (const [number, count] of told) {
     slot.out.array(2);
     slot.out.integer(number);
-    slot.out.map(1);
-    slot.out.bulkText('key-count');
+    slot.out.map(1 + loads.length);
+    slot.out.bulkText(KEY_COUNT);
     slot.out.integer(count);
+    for (const [name, amounts] of loads) {
+      slot.out.bulkText(name);
+      slot.out.integer(Math.round(amounts[number]));
+    }
   }
   slot.complete();
 }
@@ -110,6 +123,6 @@ async function countKeys(
 export const slotStatsRow: CommandRow = {
   name: 'slot-stats',
   complexity: 'O(N) where N is the number of local keys in these slots',
-  summary: 'Tells how many keys the slots have of which this node is the master',
+  summary: 'Tells the keys, the time and the traffic of the slots of which this node is the master',
   run: runSlotStats,
 };

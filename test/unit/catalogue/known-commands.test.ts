@@ -33,7 +33,7 @@ test('a command is found by its name in any letter case, and from its row', (t) 
     }),
     [
       [true, true],
-      [false, true],
+      [true, true],
       [true, false],
     ],
   );

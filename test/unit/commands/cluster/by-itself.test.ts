@@ -59,3 +59,38 @@ test('what an operator of Redis would do by hand is answered as where there is n
     t.is(await client.ask(`CLUSTER ${request}`), `${answer}\r\n`);
   }
 });
+
+test('CLUSTER SLOT-STATS tells time and traffic only while they are counted', async (t) => {
+  const client = await t.context.connect();
+  const slot = slotOf(Buffer.from('a'));
+  const first = (metric: string) => client.ask(`CLUSTER SLOT-STATS ORDERBY ${metric} LIMIT 1`);
+  const told = (us: string, bytesIn: number, bytesOut: number) =>
+    new RegExp(
+      `^\\*1\\s+\\*2\\s+:${slot}\\s.*cpu-usec\\s+:${us}\\s.*-in\\s+:${bytesIn}\\s.*-out\\s+:${bytesOut}\\s+$`,
+      's',
+    );
+  t.is(await first('CPU-USEC'), '-ERR Unrecognized sort metric for ORDERBY.\r\n');
+  t.is(await client.ask('CONFIG SET cluster-slot-stats-enabled yes'), '+OK\r\n');
+  await client.ask('SET a value');
+  await client.ask('GET a');
+  for (const metric of ['CPU-USEC', 'network-bytes-in', 'network-bytes-out'])
+    t.regex(await first(metric), told('[1-9]\\d*', 51, 16));
+  await client.ask('CONFIG RESETSTAT');
+  t.regex(await first('key-count'), told('0', 0, 0));
+  await client.ask('CONFIG SET cluster-slot-stats-enabled no');
+  t.is(await first('key-count'), `*1\r\n${stats(slot, 1)}`);
+});
+
+test('what has no meaning here says why', async (t) => {
+  const client = await t.context.connect();
+  for (const [request, answer] of [
+    ['TRIMSLOTS RANGES 1 0 5', /^-ERR TRIMSLOTS is not needed/],
+    ['CLUSTER SYNCSLOTS ACK', /^-ERR The ring assigns the slots/],
+    ['PFDEBUG GETREG key', /^-ERR PFDEBUG serves the tests of Redis/],
+    ['PFSELFTEST', /^-ERR PFSELFTEST serves the tests of Redis/],
+    ['BGSAVE CANCEL', /^-ERR Background saving is currently not in progress/],
+    ['SHUTDOWN SAFE FAILOVER', /^-ERR SHUTDOWN SAFE is refused by a node that has slots/],
+  ] as const) {
+    t.regex(await client.ask(request), answer);
+  }
+});
