@@ -47,14 +47,14 @@ export const absentFeatures: readonly CommandRow[] = [
     'a node drops by itself what it has handed over',
     'ERR TRIMSLOTS is not needed: a node drops by itself the slots that it has handed over.',
   ),
-  refusing(
+  { ...refusing(
     'pfdebug',
     'it serves the tests of Redis',
     'ERR PFDEBUG serves the tests of Redis. GET shows the bytes of a HyperLogLog.',
-  ),
-  refusing(
+  ), isForSystem: true },
+  { ...refusing(
     'pfselftest',
     'it serves the tests of Redis',
     'ERR PFSELFTEST serves the tests of Redis, and there is none here.',
-  ),
+  ), isForSystem: true },
 ];
