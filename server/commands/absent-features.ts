@@ -47,14 +47,20 @@ export const absentFeatures: readonly CommandRow[] = [
     'a node drops by itself what it has handed over',
     'ERR TRIMSLOTS is not needed: a node drops by itself the slots that it has handed over.',
   ),
-  { ...refusing(
-    'pfdebug',
-    'it serves the tests of Redis',
-    'ERR PFDEBUG serves the tests of Redis. GET shows the bytes of a HyperLogLog.',
-  ), isForSystem: true },
-  { ...refusing(
-    'pfselftest',
-    'it serves the tests of Redis',
-    'ERR PFSELFTEST serves the tests of Redis, and there is none here.',
-  ), isForSystem: true },
+  {
+    ...refusing(
+      'pfdebug',
+      'it serves the tests of Redis',
+      'ERR PFDEBUG serves the tests of Redis. GET shows the bytes of a HyperLogLog.',
+    ),
+    isForSystem: true,
+  },
+  {
+    ...refusing(
+      'pfselftest',
+      'it serves the tests of Redis',
+      'ERR PFSELFTEST serves the tests of Redis, and there is none here.',
+    ),
+    isForSystem: true,
+  },
 ];

@@ -6,12 +6,16 @@ import type { FileKey } from '../rdb/file-parser.js';
 import { RdbReader } from '../rdb/rdb-reader.js';
 import { WRITTEN_TYPES } from '../rdb/value-types.js';
 import type { NodeClient, NodeReply } from './node-client.js';
+import { patiently } from './patience.js';
 
 /** Longer strings are few, and go one by one. */
 const VALUE_BYTES_MAX = 4096;
 const KEYS_MAX = 300;
+const NEVER = Buffer.from('0');
 
 export class GapFiller {
+  /** Whether `begun` has resolved. */
+  hasLooked = false;
   readonly #client: NodeClient;
   #begun: Promise<void> | undefined;
   #token: Buffer | undefined;
@@ -23,13 +27,15 @@ export class GapFiller {
 
   /** Another database is selected. */
   forget(): void {
+    this.hasLooked = false;
     this.#begun = undefined;
     this.#token = undefined;
   }
 
   /** Looks once whether the database is empty. If not, or if the node does not tell, no key is taken. */
   begun(): Promise<void> {
-    this.#begun ??= this.#client.ask('DYNAMO', 'EMPTY').then((token) => {
+    this.#begun ??= patiently(() => this.#client.ask('DYNAMO', 'EMPTY')).then((token) => {
+      this.hasLooked = true;
       if (Buffer.isBuffer(token)) this.#token = token;
     });
     return this.#begun;
@@ -40,10 +46,9 @@ export class GapFiller {
     return this.#token !== undefined && isShort && siblings === undefined;
   }
 
-  /** Returns keys that are to be written now, if there are enough. */
-  add(key: FileKey): readonly FileKey[] {
-    this.#keys.push(key);
-    return this.#keys.length < KEYS_MAX ? [] : this.rest();
+  /** Returns whether there are enough to be written now. */
+  add(key: FileKey): boolean {
+    return this.#keys.push(key) >= KEYS_MAX;
   }
 
   rest(): readonly FileKey[] {
@@ -54,7 +59,9 @@ export class GapFiller {
 
   /** Resolves to how many were there and stay. An error: it is not known of any key whether it was written. */
   write(keys: readonly FileKey[]): Promise<NodeReply> {
-    const words = keys.flatMap(({ name, value, expiryMs }) => [name, new RdbReader(value).string(), `${expiryMs}`]);
+    const words: (Buffer | string)[] = [];
+    for (const { name, value, expiryMs } of keys)
+      words.push(name, new RdbReader(value).string(), expiryMs === 0 ? NEVER : `${expiryMs}`);
     return this.#client.ask('DYNAMO', 'FILL', this.#token ?? '', ...words);
   }
 }

@@ -6,7 +6,7 @@ import { GapFiller } from './gap-filler.js';
 import { InFlight } from './in-flight.js';
 import { isLongCollection, LongCollection } from './long-collection.js';
 import type { NodeClient, NodeReply } from './node-client.js';
-import { isUnclear, patiently } from './patience.js';
+import { isPassing, isUnclear, patiently } from './patience.js';
 
 const LIBRARY_THERE = /^ERR Library '.*' already exists/;
 /** Whatever a request for many keys weighs, so few are under way that the node serves others meanwhile. */
@@ -74,9 +74,9 @@ export class KeyImport {
       return;
     }
     if (entry.db !== this.#db) await this.#select(entry.db);
-    await this.#gaps.begun();
-    if (this.#gaps.takes(entry)) await this.#fill(this.#gaps.add(entry));
-    else await this.#inFlight.add(entry.value.length, () => this.#takeKey(entry));
+    if (!this.#gaps.hasLooked) await this.#gaps.begun();
+    if (!this.#gaps.takes(entry)) await this.#inFlight.add(entry.value.length, () => this.#takeKey(entry));
+    else if (this.#gaps.add(entry)) await this.#fill(this.#gaps.rest());
   }
 
   /** Waits until all is written. */
@@ -104,8 +104,8 @@ export class KeyImport {
         this.counts.written += keys.length - reply;
         this.counts.kept += reply;
       } else {
-        // The database may have been flushed since.
-        if (reply instanceof Error) this.#gaps.forget();
+        // The database may have been flushed since. After a node that was slow for a moment the token still holds.
+        if (reply instanceof Error && !isPassing(reply)) this.#gaps.forget();
         await Promise.all(keys.map((key) => this.#takeKey(key, reply instanceof Error && isUnclear(reply))));
       }
     });

@@ -11,9 +11,10 @@ import { type ImportCounts, KeyImport } from './import-keys.js';
 import { NodeClient } from './node-client.js';
 import { ProgressLine } from './progress-line.js';
 
-const CHUNK_BYTES = 1024 * 1024;
+/** The keys of a longer one would outlive the young generation of the heap, and be copied. */
+const CHUNK_BYTES = 64 * 1024;
 /** After so many keys of a chunk the progress may be shown: to write the numbers takes longer than a short key. */
-const SHOWN_EVERY = 100;
+const SHOWN_EVERY = 500;
 
 /** What each count means to people, as they come. */
 const COUNT_TEXTS: readonly (readonly [name: keyof ImportCounts, text: string])[] = [
@@ -57,7 +58,7 @@ export async function runImport(argv: readonly string[]): Promise<number> {
 
 /** Reads the whole file, and counts what is in it. Rejects if it is damaged. */
 async function check(file: string, size: number): Promise<{ readonly keys: number; readonly libraries: number }> {
-  const parser = new FileParser();
+  const parser = new FileParser(true);
   const progress = new ProgressLine(process.stderr);
   const counts = { keys: 0, libraries: 0 };
   const count = (entries: readonly FileEntry[]): void => {
@@ -72,7 +73,7 @@ async function check(file: string, size: number): Promise<{ readonly keys: numbe
     }
     count(parser.last());
     parser.end();
-    return counts;
+    return { ...counts, keys: counts.keys + parser.counted };
   } catch (error) {
     if (!(error instanceof UnreadableFile)) throw error;
     throw new Error(`${file}: ${error.message}. Nothing was written (--damaged imports what stands before the damage)`);
@@ -89,8 +90,8 @@ async function importFile({ file, replaces }: FileOptions, size: number, client:
   let failure: unknown;
   try {
     const take = async (entries: readonly FileEntry[], bytes: number): Promise<void> => {
-      for (const [at, entry] of entries.entries()) {
-        await keys.take(entry);
+      for (let at = 0; at < entries.length; at++) {
+        await keys.take(entries[at]);
         if (at % SHOWN_EVERY > 0) continue;
         const { written, kept } = keys.counts;
         progress.show((read + (bytes * at) / entries.length) / size, `${countText(written + kept)} keys`);

@@ -7,6 +7,10 @@ import type { NodeAddress } from '../status/connection-options.js';
 
 /** A length of up to ten digits, and what stands around it. */
 const FRAME_BYTES_MAX = 16;
+/** For so few bytes a loop is faster than a call into Node. */
+const LOOPED_BYTES_MAX = 48;
+const CR = 13;
+const LF = 10;
 
 /** In RESP2, strings as buffers. An `Error` if the node refused the command. */
 export type NodeReply = Buffer | number | null | Error | readonly NodeReply[];
@@ -119,12 +123,28 @@ export class NodeClient {
 /** In one piece: many short ones would cost more than the words themselves. */
 function requestOf(words: readonly (Buffer | string)[]): Buffer {
   let length = FRAME_BYTES_MAX;
-  for (const word of words) length += Buffer.byteLength(word) + FRAME_BYTES_MAX;
+  for (const word of words) length += byteLength(word) + FRAME_BYTES_MAX;
   const bytes = Buffer.allocUnsafe(length);
-  let at = bytes.write(`*${words.length}`, 0, 'latin1');
+  let at = writeLine(bytes, 0, `*${words.length}`);
   for (const word of words) {
-    at += bytes.write(`\r\n$${Buffer.byteLength(word)}\r\n`, at, 'latin1');
-    at += typeof word === 'string' ? bytes.write(word, at) : word.copy(bytes, at);
+    at = writeLine(bytes, at, `$${byteLength(word)}`);
+    if (typeof word === 'string') at += bytes.write(word, at);
+    else if (word.length > LOOPED_BYTES_MAX) at += word.copy(bytes, at);
+    else for (let from = 0; from < word.length; from++) bytes[at++] = word[from];
+    at = writeLine(bytes, at, '');
   }
-  return bytes.subarray(0, at + bytes.write('\r\n', at, 'latin1'));
+  return bytes.subarray(0, at);
+}
+
+function byteLength(word: Buffer | string): number {
+  return typeof word === 'string' ? Buffer.byteLength(word) : word.length;
+}
+
+/** Returns where the next one begins. */
+function writeLine(bytes: Buffer, from: number, ascii: string): number {
+  let at = from;
+  for (let index = 0; index < ascii.length; index++) bytes[at++] = ascii.charCodeAt(index);
+  bytes[at++] = CR;
+  bytes[at++] = LF;
+  return at;
 }

@@ -15,7 +15,7 @@
  */
 import { crc64 } from './crc64.js';
 import { type ForeignKind, foreignKind, skipForeign, skipKeyMetadata, skipModule } from './foreign-values.js';
-import { EndOfBytes, MalformedData, RdbReader } from './rdb-reader.js';
+import { EndOfBytes, LENGTH_6_MAX, MalformedData, RdbReader } from './rdb-reader.js';
 import { isOfValkey, type ValueForm } from './value-form.js';
 import { isKnown, skipValue, UnknownType, WRITTEN_TYPES } from './value-types.js';
 
@@ -50,6 +50,7 @@ const HEADER_BYTES = 9;
 const VALUE_BYTES_MAX = 2 ** 30;
 const CRC_BYTES = 8;
 const CRC_SINCE_VERSION = 5;
+const NO_SIBLINGS: readonly Buffer[] = [];
 const NO_CRC = Buffer.alloc(CRC_BYTES);
 
 /** Valkey and Redis mean different things by it. */
@@ -72,6 +73,9 @@ const MS_A_SECOND = 1000;
 export class UnreadableFile extends Error {}
 
 export class FileParser {
+  /** How many keys were only counted. */
+  counted = 0;
+  readonly #onlyCounts: boolean;
   #parts: Buffer[] = [];
   #held = 0;
   /** So many bytes are needed to go on. Doubled each time, so that long values are not read from their start too often. */
@@ -82,9 +86,14 @@ export class FileParser {
   #version = 0;
   #db = 0;
   #expiryMs = 0;
-  #siblings: Buffer[] = [];
+  #siblings = NO_SIBLINGS;
   #hasEnded = false;
   #fault: UnreadableFile | undefined;
+
+  /** `onlyCounts`: keys of the types that there are here are checked and counted, and not returned. */
+  constructor(onlyCounts = false) {
+    this.#onlyCounts = onlyCounts;
+  }
 
   /** Returns what is complete with these further bytes. Values are slices. Throws `UnreadableFile` behind what is in order. */
   push(chunk: Buffer): FileEntry[] {
@@ -166,7 +175,7 @@ export class FileParser {
         return undefined;
       case NOTE: {
         const isSibling = reader.string().equals(Buffer.from(SIBLING_NOTE));
-        if (isSibling) this.#siblings.push(reader.string());
+        if (isSibling) this.#siblings = [...this.#siblings, reader.string()];
         else reader.skipString();
         return undefined;
       }
@@ -189,17 +198,28 @@ export class FileParser {
     const form = { type: code, version: this.#version };
     const foreign = foreignKind(form);
     if (foreign === undefined && !isKnown(form)) throw new UnknownType(form);
+    if (foreign === undefined && this.#onlyCounts) return this.#count(reader, form);
     const name = reader.string();
     const start = reader.at;
     const other = foreign && { kind: foreign, name, typeName: skipForeign(reader) };
     if (other === undefined) skipValue(reader, form);
-    const [expiryMs, siblings] = [this.#expiryMs, this.#siblings];
+    const expiryMs = this.#expiryMs;
+    const siblings = this.#siblings;
     this.#expiryMs = 0;
-    this.#siblings = [];
+    this.#siblings = NO_SIBLINGS;
     if (other !== undefined) return other;
     const value = reader.bytes.subarray(start, reader.at);
-    const key: FileKey = { kind: 'key', db: this.#db, name, ...form, value, expiryMs };
+    const key: FileKey = { kind: 'key', db: this.#db, name, type: code, version: form.version, value, expiryMs };
     return siblings.length === 0 || code !== WRITTEN_TYPES.string ? key : { ...key, siblings };
+  }
+
+  #count(reader: RdbReader, form: ValueForm): undefined {
+    // Only unpacking shows whether a compressed name is damaged.
+    if (reader.bytes[reader.at] <= LENGTH_6_MAX) reader.skipString();
+    else reader.string();
+    skipValue(reader, form);
+    this.#siblings = NO_SIBLINGS;
+    this.counted++;
   }
 
   #readEnd(reader: RdbReader): undefined {

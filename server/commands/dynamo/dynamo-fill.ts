@@ -8,13 +8,18 @@ import { NOT_AN_INTEGER, refusesFailure, wrongArity } from '../errors.js';
 const FIRST_KEY = 3;
 /** A key, its value, and when it expires. */
 const STEP = 3;
+const NOT_COUNTED = 'TRYAGAIN not all nodes have told whether they have keys';
 const ASIDE = 'ERR keyspace events are on: use RESTORE';
 
 /** Answers a token for this moment, or null if the database has keys. */
 export const empty: Handler = ({ server, slot, connection }) => {
   const counter = server.node.hybridClock.next();
   server.node.countKeys(connection.db, (count, missing) => {
-    if (count + missing > 0) slot.out.nullBulk();
+    if (count === 0 && missing > 0) {
+      refuse(server, slot, NOT_COUNTED);
+      return;
+    }
+    if (count > 0) slot.out.nullBulk();
     else slot.out.bulkText(`${counter}`);
     slot.complete();
   });

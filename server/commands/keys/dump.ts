@@ -219,5 +219,10 @@ export const dumpCommands: readonly CommandRow[] = [
     onKey: writeWhole,
     run: restore,
   },
-  { name: 'restore-asking', isForSystem: true, summary: 'RESTORE, as MIGRATE of a node of a Redis Cluster sends it', run: restore },
+  {
+    name: 'restore-asking',
+    isForSystem: true,
+    summary: 'RESTORE, as MIGRATE of a node of a Redis Cluster sends it',
+    run: restore,
+  },
 ];

@@ -40,3 +40,31 @@ test('a key whose write was in doubt counts as written, and one that was there s
   t.is(keys.counts.kept, 2);
   t.deepEqual(keys.examples, []);
 });
+
+test('strings go on many at a time after nodes were slow for a moment', async (t) => {
+  const replies = new Map<string, NodeReply[]>([
+    ['EMPTY', [new Error('TRYAGAIN not all nodes have told'), Buffer.from('1'), null]],
+    ['FILL', [new Error('INDOUBT the write may still persist'), 0]],
+  ]);
+  const asked: string[] = [];
+  const ask = async (command: string, word: Buffer | string): Promise<NodeReply> => {
+    asked.push(command === 'DYNAMO' ? String(word) : command);
+    return replies.get(String(word))?.shift() ?? null;
+  };
+  const keys = new KeyImport({ ask } as unknown as NodeClient, false);
+  const value = Buffer.concat(encodeString(Buffer.from('v')));
+  for (const name of ['first', 'second']) {
+    await keys.take({
+      kind: 'key',
+      db: 0,
+      name: Buffer.from(name),
+      type: WRITTEN_TYPES.string,
+      version: 10,
+      value,
+      expiryMs: 0,
+    });
+    await keys.end();
+  }
+  t.deepEqual(asked, ['EMPTY', 'EMPTY', 'FILL', 'RESTORE', 'FILL']);
+  t.is(keys.counts.written, 2);
+});
