@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import type { NodeAddress } from './connection-options.js';
 
 const PORT = 6379;
@@ -15,6 +16,7 @@ export function addressIn(text: string): NodeAddress | string {
     host,
     port: url.port === '' ? PORT : Number(url.port),
     credentials: password === '' ? undefined : { user, password },
-    tls: url.protocol === 'rediss:' ? { servername: host } : undefined,
+    // RFC 6066 allows no address as the name. The certificate is checked against the host all the same.
+    tls: url.protocol === 'rediss:' ? { ...(isIP(host) === 0 && { servername: host }) } : undefined,
   };
 }

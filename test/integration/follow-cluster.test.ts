@@ -65,6 +65,17 @@ test.serial('an end while a slot moves, or while a master is dead, is no success
   t.regex(lost.said(), /the copy may not be complete: there was no link to 127.0.0.1:\d+ at the end/);
 });
 
+test.serial('MIGRATE of a node of a Redis Cluster brings its keys here', async (t) => {
+  const { source, ours } = await bothSides(t);
+  await source.write();
+  for (const { client } of source.masters) {
+    for (const key of await client.keys('*')) {
+      await client.call('MIGRATE', '127.0.0.1', ours.options.port ?? 0, key, 0, READY_MS, 'COPY');
+    }
+  }
+  t.is(await source.differenceTo(ours), undefined);
+});
+
 async function bothSides(t: ExecutionContext) {
   const source = new SourceCluster();
   t.teardown(() => source.close());
@@ -105,5 +116,5 @@ async function bothSides(t: ExecutionContext) {
       200,
     );
   };
-  return { source, follow, untilEqual };
+  return { source, ours, follow, untilEqual };
 }
