@@ -11,6 +11,8 @@ import { collectionsTable, measureCollections } from './growth/collections.js';
 import { GrowingArena } from './growth/growing-arena.js';
 import { idleTable, measureIdle } from './growth/idle.js';
 import { keyMemoryTable, measureKeyMemory } from './growth/key-memory.js';
+import { ADDITIONS } from './growth/long-key-rows.js';
+import { longKeysTable, measureLongKeys } from './growth/long-keys.js';
 import { axisTable, marked, type Outcome } from './growth/report.js';
 import { measureRestarts, type Restart, restartTable } from './growth/restart.js';
 import { measureSubscribers, subscribersTable } from './growth/subscribers.js';
@@ -55,9 +57,15 @@ const OTHERS: Readonly<Record<OtherName, (folder: string, wishes: Wishes) => Pro
     const measured = await measureKeyMemory(folder, keys, progress);
     return { table: keyMemoryTable(measured), figures: measured };
   },
-  collections: async (folder, { keys, runSeconds }) => {
-    const grown = await measureCollections(folder, keys, runSeconds, progress);
-    return { table: collectionsTable(grown), figures: grown };
+  collections: async (folder, wishes) => {
+    const { keys, runSeconds, rows } = wishes;
+    const commands = await measureLongKeys(folder, wishes, progress);
+    const grown = rows.includes(ADDITIONS) ? await measureCollections(folder, keys, runSeconds, progress) : [];
+    const tables = [
+      ...(commands.length > 0 ? [longKeysTable(commands)] : []),
+      ...(grown.length > 0 ? [collectionsTable(grown)] : []),
+    ];
+    return { table: tables.join('\n\n'), figures: { commands, grown } };
   },
   subscribers: async (folder, { idleConnections }) => {
     const costs = await measureSubscribers(folder, idleConnections, progress);

@@ -32,6 +32,18 @@ test('--quick does the first steps only', (t) => {
   );
 });
 
+test('the commands, types and sizes of long keys can be chosen', (t) => {
+  t.deepEqual(wishes().sizes, [1_000, 100_000, 1_000_000]);
+  t.like(wishes('--sizes', '1000,10000000', '--rows', 'dump,death', '--kinds', 'list'), {
+    sizes: [1_000, 10_000_000],
+    rows: ['dump', 'death'],
+    kinds: ['list'],
+  });
+  t.regex(String(readWishes(['--sizes', '1000,many'])), /^--sizes/);
+  t.regex(String(readWishes(['--rows', 'dump,fly'])), /^--rows: expected some of ping,/);
+  t.regex(String(readWishes(['--kinds', 'tree'])), /^--kinds/);
+});
+
 test('what can not be measured is said', (t) => {
   t.regex(String(readWishes(['--axis', 'height'])), /^--axis: expected some of keys,/);
   t.regex(String(readWishes(['--most', '10'])), /^--most/);

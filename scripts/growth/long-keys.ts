@@ -1,0 +1,241 @@
+/** What commands cost on a key with many elements, beside `redis-server`, and how long other clients wait meanwhile. */
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { NodeClient } from '../../server/dump-files/node-client.js';
+import type { Progress } from '../bench/contest.js';
+import { textTable } from '../bench/text-table.js';
+import { ask, infoField } from '../processes/ask.js';
+import { cpuTimeUs } from '../processes/cpu-time.js';
+import { localNodes, startAll } from '../processes/local-nodes.js';
+import type { NodeProcess } from '../processes/node-process.js';
+import { freePorts } from '../processes/ports.js';
+import { RedisServer } from '../processes/redis-server.js';
+import { pause, waitUntil } from '../processes/wait.js';
+import { beginBystanders, clientOf, type Waits } from './bystanders.js';
+import {
+  KEY,
+  KINDS,
+  type KindName,
+  LONG_KEY_ROWS,
+  type LongKeyRow,
+  SMALL,
+  SMALL_MEMBERS,
+  TARGET,
+  type Words,
+} from './long-key-rows.js';
+import type { Wishes } from './wishes.js';
+
+const READY_MS = 300_000;
+const FILL_ELEMENTS_UNDER_WAY = 4_000;
+const REPEATS = 21;
+const US_A_MS = 1000;
+/** Nodes count as idle when they take less than a fifth of a processor each for so long. They get ten seconds to become so. */
+const IDLE_MS = 100;
+const IDLE_SHARE = 0.2;
+const IDLE_LOOKS_MAX = 100;
+
+export interface LongKeyCost {
+  readonly title: string;
+  readonly kind: KindName;
+  readonly elements: number;
+  readonly firstMs: number;
+  /** The median, of a command that is repeated. */
+  readonly againMs: number | undefined;
+  /** Of all nodes together during the first time, with what the other clients cost. */
+  readonly cpuMs: number | undefined;
+  readonly redisMs: number;
+  readonly others: Waits;
+  /** The error that the command got. */
+  readonly fault: string | undefined;
+}
+
+interface Servers {
+  readonly nodes: readonly NodeProcess[];
+  readonly redis: RedisServer;
+}
+
+export async function measureLongKeys(folder: string, wishes: Wishes, progress: Progress): Promise<LongKeyCost[]> {
+  const costs: LongKeyCost[] = [];
+  for (const size of wishes.sizes) {
+    for (const kind of wishes.kinds) {
+      const rows = LONG_KEY_ROWS.filter(
+        ({ name, kinds, after }) =>
+          wishes.rows.includes(name) && kinds.includes(kind) && (after !== 'death' || wishes.nodes >= 3),
+      );
+      if (rows.length === 0) continue;
+      await withServers(folder, wishes, async (servers) => {
+        progress(`writing a ${kind} of ${size.toLocaleString('en-US')} elements`);
+        await Promise.all([servers.redis, servers.nodes[0]].map(({ port }) => fill(port, kind, size)));
+        for (const row of rows) {
+          const cost = await measureRow(servers, row, kind, size);
+          progress(`${row.title}: ${msText(cost.firstMs)} ms`);
+          costs.push(cost);
+        }
+      });
+    }
+  }
+  return costs;
+}
+
+/** Each key has new servers, so none pays for what another has left. */
+async function withServers(folder: string, wishes: Wishes, use: (servers: Servers) => Promise<void>): Promise<void> {
+  const [redisPort = 0, ...free] = await freePorts(2 * wishes.nodes + 1);
+  const ports = Array.from({ length: wishes.nodes }, (_, at) => ({ port: free[2 * at], peerPort: free[2 * at + 1] }));
+  const own = join(folder, 'long-keys');
+  const nodes = localNodes(own, ports, wishes.nodeArgs);
+  const redis = RedisServer.launch(redisPort, folder);
+  const stop = (): void => {
+    redis.kill();
+    for (const node of nodes) node.signal('SIGKILL');
+  };
+  process.once('exit', stop);
+  await Promise.all([redis.ready(READY_MS), startAll(nodes, READY_MS)]);
+  await use({ nodes, redis });
+  redis.kill();
+  await Promise.all(nodes.map((node) => node.kill()));
+  process.off('exit', stop);
+  rmSync(own, { recursive: true, force: true });
+}
+
+async function fill(port: number, kind: KindName, size: number): Promise<void> {
+  const { atOnce, add } = KINDS[kind];
+  const client = await clientOf(port);
+  let next = 0;
+  const line = async (): Promise<void> => {
+    while (next < size) {
+      const numbers = Array.from({ length: Math.min(atOnce, size - next) }, () => next++);
+      const reply = await client.ask(...add(numbers));
+      if (reply instanceof Error) throw new Error(`an addition was refused: ${reply.message}`);
+    }
+  };
+  await Promise.all(Array.from({ length: FILL_ELEMENTS_UNDER_WAY / atOnce }, line));
+  await client.ask('SADD', SMALL, ...SMALL_MEMBERS);
+  client.close();
+}
+
+async function measureRow(
+  { nodes, redis }: Servers,
+  row: LongKeyRow,
+  kind: KindName,
+  size: number,
+): Promise<LongKeyCost> {
+  const atRedis = await clientOf(redis.port);
+  // Both servers get the same words, also the payload that Redis has made.
+  const words = await row.words(size, (asked) => atRedis.ask(...asked));
+  const redisFirst = await timed(atRedis, words);
+  const redisMs = (await medianMs(atRedis, row, words)) ?? redisFirst.ms;
+  await tidy(atRedis, row);
+
+  await becomeIdle(nodes);
+  if (row.after === 'restart') await restart(nodes);
+  const dead = row.after === 'death' ? await killLead(nodes) : undefined;
+  const living = nodes.filter((node) => node !== dead);
+  const client = await clientOf(living[0].port);
+  const endBystanders = await beginBystanders(living.map(({ port }) => port));
+  const beforeMs = cpuMsOf(living);
+  const { ms: firstMs, fault } = await timed(client, words);
+  const afterMs = cpuMsOf(living);
+  const againMs = await medianMs(client, row, words);
+  const others = await endBystanders();
+  await tidy(client, row);
+  if (dead !== undefined) {
+    void dead.launch();
+    await Promise.all(nodes.map((node) => node.ready(nodes.length - 1, READY_MS)));
+  }
+  const cpuMs = beforeMs === undefined || afterMs === undefined ? undefined : afterMs - beforeMs;
+  return { title: row.title, kind, elements: size, firstMs, againMs, cpuMs, redisMs, others, fault };
+}
+
+async function timed(client: NodeClient, words: Words): Promise<{ ms: number; fault: string | undefined }> {
+  const beganMs = performance.now();
+  const reply = await client.ask(...words);
+  return { ms: performance.now() - beganMs, fault: reply instanceof Error ? reply.message : undefined };
+}
+
+async function medianMs(client: NodeClient, { repeats }: LongKeyRow, words: Words): Promise<number | undefined> {
+  if (repeats !== true) return undefined;
+  const timesMs: number[] = [];
+  // A command that turns out to be slow is not waited for twenty times.
+  const untilMs = performance.now() + 10 * IDLE_MS;
+  do timesMs.push((await timed(client, words)).ms);
+  while (timesMs.length < REPEATS && performance.now() < untilMs);
+  return timesMs.sort((a, b) => a - b)[Math.floor(timesMs.length / 2)];
+}
+
+async function tidy(client: NodeClient, { undo }: LongKeyRow): Promise<void> {
+  if (undo !== undefined) await client.ask(...undo);
+  await client.ask('DEL', TARGET);
+  client.close();
+}
+
+function cpuMsOf(nodes: readonly NodeProcess[]): number | undefined {
+  const us = cpuTimeUs(nodes.flatMap(({ pid }) => pid ?? []));
+  return us === undefined ? undefined : us / US_A_MS;
+}
+
+/** Waits until the nodes have done what the row before has left to them. */
+async function becomeIdle(nodes: readonly NodeProcess[]): Promise<void> {
+  for (let looks = 0; looks < IDLE_LOOKS_MAX; looks++) {
+    const beforeMs = cpuMsOf(nodes) ?? 0;
+    await pause(IDLE_MS);
+    if ((cpuMsOf(nodes) ?? 0) - beforeMs < IDLE_SHARE * IDLE_MS * nodes.length) return;
+  }
+}
+
+async function restart(nodes: readonly NodeProcess[]): Promise<void> {
+  await Promise.all(nodes.map((node) => node.stop(READY_MS, () => undefined)));
+  await startAll(nodes, READY_MS);
+}
+
+/** Kills the node that leads the key, and waits until the others have noticed. */
+async function killLead(nodes: readonly NodeProcess[]): Promise<NodeProcess> {
+  const [{ port }] = nodes;
+  const slot = Number(await ask(port, 'CLUSTER', 'KEYSLOT', KEY));
+  const ranges = (await ask(port, 'CLUSTER', 'SLOTS')) as [number, number, [string, number]][];
+  const leadPort = ranges.find(([first, last]) => first <= slot && slot <= last)?.[2][1];
+  const lead = nodes.find((node) => node.port === leadPort);
+  if (lead === undefined) throw new Error('no node leads the key');
+  await lead.kill();
+  for (const node of nodes.filter((other) => other !== lead)) {
+    await waitUntil('the death is noticed', READY_MS, async () => {
+      const reachable = Number(await infoField(node.port, 'dynamo', 'nodes_reachable'));
+      return reachable < nodes.length || 'not yet';
+    });
+  }
+  return lead;
+}
+
+/** The sizes of one command stand below each other. */
+export function longKeysTable(costs: readonly LongKeyCost[]): string {
+  const place = ({ title }: LongKeyCost): number => LONG_KEY_ROWS.findIndex((row) => row.title === title);
+  const ordered = costs.toSorted((a, b) => place(a) - place(b) || a.kind.localeCompare(b.kind));
+  const rows = ordered.map(({ title, kind, elements, firstMs, againMs, cpuMs, redisMs, others, fault }) => [
+    title,
+    kind,
+    elements.toLocaleString('en-US'),
+    fault === undefined ? msText(firstMs) : 'FAILED',
+    ...[againMs, cpuMs, redisMs, others.p99Ms, others.longestMs].map(msText),
+    others.failed === 0 ? '' : `${others.failed}`,
+  ]);
+  const header = [
+    'command',
+    'of a',
+    'elements',
+    'ms',
+    'again',
+    'CPU ms',
+    'Redis ms',
+    'others p99',
+    'longest',
+    'failed',
+  ];
+  const faults = ordered.flatMap(({ title, kind, elements, fault }) =>
+    fault === undefined ? [] : [`${title}, ${kind} of ${elements}: ${fault}`],
+  );
+  return [textTable(header, rows), ...faults].join('\n');
+}
+
+function msText(ms: number | undefined): string {
+  if (ms === undefined) return '';
+  return ms > 0 && ms < 10 ? ms.toFixed(2) : Math.round(ms).toLocaleString('en-US');
+}
