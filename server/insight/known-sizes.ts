@@ -60,13 +60,14 @@ export class KnownSizes {
   /** The `count` largest keys that are there now, of those that `maySee` allows. */
   async first(measure: Measure, count: number, maySee: (key: string) => boolean): Promise<SizedKey[]> {
     const looked = new Set<string>();
-    for (;;) {
+    // Where many have gone, as after a flush, each round looks at twice as many.
+    for (let wanted = count; ; wanted *= 2) {
       const first = this.largest
         .ranked(measure)
         .filter(({ address }) => maySee(address.key))
-        .slice(0, count);
+        .slice(0, wanted);
       const unsure = first.filter(({ address }) => !looked.has(address.name));
-      if (unsure.length === 0) return first;
+      if (first.slice(0, count).every(({ address }) => looked.has(address.name))) return first.slice(0, count);
       for (const { address } of unsure) looked.add(address.name);
       await Promise.all(
         unsure.map(({ address }) =>

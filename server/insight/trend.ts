@@ -11,6 +11,8 @@ export function growthPerSecond(values: readonly number[]): number | null {
   const half = Math.floor(recent.length / 2);
   // What has stopped growing does not get full.
   if (!(mean(recent.slice(half)) > mean(recent.slice(0, half)))) return null;
+  // Nor does what only comes back to where it was, as a journal does.
+  if (Math.max(...recent) <= Math.max(...values.slice(0, -recent.length))) return null;
   for (const steps of TREND_STEPS) {
     const growth = values.length >= steps ? steadyGrowth(values.slice(-steps)) : null;
     if (growth !== null) return growth;
