@@ -56,6 +56,6 @@ export class History {
     const { answers, silent } = await this.#allNodes.ask<Answer>(QUESTION, question);
     this.#askedMs = nowMs;
     const marks = this.marks.withHeard([...answers.values()].flatMap((answer) => answer.marks));
-    return { ...mergeHistory(answers, sinceMs, untilMs), marks, silent };
+    return { ...(await mergeHistory(answers, sinceMs, untilMs)), marks, silent };
   }
 }

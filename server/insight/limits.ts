@@ -34,7 +34,7 @@ export const SAME_EVENT_MS = 30_000;
 export const SAMPLING_MS = 30_000;
 /** Hot keys are those of so many seconds. */
 export const SAMPLED_SECONDS = 10;
-export const SAMPLES_PER_SECOND = 500;
+export const SAMPLES_PER_SECOND = 250;
 /** A name counts as one more sample for each so many bytes. */
 export const SAMPLE_BYTES = 256;
 /** Keys that are sampled of one request. */
@@ -46,13 +46,17 @@ export const SAMPLES_MIN = 3;
 export const SURVEY_MS = 60_000;
 /** Keys that a node remembers by each measure: bytes, elements, and elements of queues. */
 export const LARGEST_KEPT = 256;
-/** When all partitions were walked, the next walk takes a ms for each row, and so long for each partition besides. */
-export const REWALK_REST_MS = 500;
+/** How often the survey looks for work. */
+export const SURVEY_LOOK_MS = 1000;
+/** After a partition that was walked before, it rests so long for each key. */
+export const REWALK_REST_MS_PER_UNIT = 10;
 /** What the governor is told for opening a scan, and how many bytes count as one more key. */
 export const SCAN_UNITS = 4;
 export const UNIT_BYTES = 8192;
-/** Written keys that are noted between two questions, and the least bytes of a string among them. */
+/** Written keys that are noted between two questions. */
 export const WRITTEN_KEYS_MAX = 512;
+/** Of writes of short strings, only so many are looked at between two questions. */
+export const WRITTEN_SHORT_MAX = 128;
 export const WRITTEN_BYTES_MIN = 1024;
 /** Rows of a large collection that are read at a time. */
 export const ROWS_A_PAGE = 128;

@@ -1,7 +1,10 @@
-/** Makes one history of those that the nodes have told. Pure. */
+/** Makes one history of those that the nodes have told. */
+import { setImmediate } from 'node:timers/promises';
 import { Distribution } from './distribution.js';
 import { MS_PER_S, STEP_MS } from './limits.js';
 import type { HistoryReport, NodeHistory } from './report-fields.js';
+
+const STEPS_A_TURN = 6;
 
 /** `calls` is null if the load of another node was asked for. `durations` is a packed `Distribution`. */
 export type ToldStep = readonly [
@@ -22,18 +25,21 @@ export interface ToldHistory {
 }
 
 /** The steps that ended after `sinceMs` and up to `untilMs`, from the first one that any node knows. */
-export function mergeHistory(
+export async function mergeHistory(
   told: ReadonlyMap<string, ToldHistory>,
   sinceMs: number,
   untilMs: number,
-): Omit<HistoryReport, 'marks' | 'silent'> {
+): Promise<Omit<HistoryReport, 'marks' | 'silent'>> {
   const knownMs = Math.min(...[...told.values()].map(({ firstMs }) => firstMs ?? Number.POSITIVE_INFINITY));
   const timesMs: number[] = [];
   const fromMs = Math.max(knownMs, (Math.floor(sinceMs / STEP_MS) + 1) * STEP_MS);
   for (let endMs = fromMs; endMs <= untilMs; endMs += STEP_MS) timesMs.push(endMs);
   const calls = timesMs.map((): number | null => null);
   const durations = timesMs.map(() => new Distribution());
-  const nodes = [...told].map(([id, { steps, room }]): NodeHistory => {
+  const nodes: NodeHistory[] = [];
+  for (const [id, { steps, room }] of told) {
+    // An hour of a node takes some ms. Clients have their turn between.
+    if (steps.length > STEPS_A_TURN) await setImmediate();
     const memoryBytes = timesMs.map((): number | null => null);
     const diskUsedBytes = [...memoryBytes];
     for (const [endMs, memory, disk, stepCalls, packed] of steps) {
@@ -44,8 +50,8 @@ export function mergeHistory(
       if (stepCalls !== null) calls[at] = (calls[at] ?? 0) + stepCalls;
       durations[at].addPacked(packed);
     }
-    return { id, memoryBytes, diskUsedBytes, ...room };
-  });
+    nodes.push({ id, memoryBytes, diskUsedBytes, ...room });
+  }
   const percentiles = (percent: number) => durations.map((step) => step.percentile(percent));
   return {
     stepMs: STEP_MS,

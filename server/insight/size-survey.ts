@@ -1,6 +1,6 @@
 /**
  * Finds the largest keys of the partitions that this node leads, while somebody asks. It walks through them once, as fast as the
- * governor allows, and then again and again very slowly. Meanwhile it hears of keys that are written.
+ * governor allows, and then again and again with long rests. Meanwhile it hears of keys that are written.
  */
 import { Pause } from '../../cluster/background/pause.js';
 import type { ClusterNode } from '../../cluster/node.js';
@@ -13,13 +13,15 @@ import { newestKind, siblingsOffset, storedValue } from '../../cluster/version/e
 import { COLLECTION, LARGE } from '../../cluster/version/kinds.js';
 import { KnownSizes } from './known-sizes.js';
 import {
-  REWALK_REST_MS,
+  REWALK_REST_MS_PER_UNIT,
   SCAN_UNITS,
+  SURVEY_LOOK_MS,
   SURVEY_MS,
   UNIT_BYTES,
   US_PER_MS,
   WRITTEN_BYTES_MIN,
   WRITTEN_KEYS_MAX,
+  WRITTEN_SHORT_MAX,
 } from './limits.js';
 import type { Pay } from './row-tally.js';
 
@@ -44,6 +46,7 @@ export class SizeSurvey {
   /** By partition: when a walk through it began last. The oldest is next, also in a later run. */
   readonly #begunUs: Float64Array;
   #written = new Map<string, Address>();
+  #shortWrites = 0;
   #run: Run | undefined;
   #askedUs = 0;
   #isClosed = false;
@@ -64,6 +67,7 @@ export class SizeSurvey {
     const partitions = led.filter((partition) => this.#run?.walked.has(partition)).length;
     const written = [...this.#written.values()];
     this.#written = new Map();
+    this.#shortWrites = 0;
     await Promise.all(written.map((address) => this.sizes.look(address)));
     return { partitions, isComplete: partitions === led.length };
   }
@@ -99,7 +103,8 @@ export class SizeSurvey {
   /** HOT PATH, while somebody asks. */
   #heard(row: RowMark, record: Buffer): void {
     const kind = newestKind(record);
-    if (kind !== COLLECTION && kind !== LARGE && record.length < WRITTEN_BYTES_MIN) return;
+    const isShort = kind !== COLLECTION && kind !== LARGE && record.length < WRITTEN_BYTES_MIN;
+    if (isShort && this.#shortWrites++ >= WRITTEN_SHORT_MAX) return;
     if (this.#written.size >= WRITTEN_KEYS_MAX || isElement(row) || !this.#node.leadership.leads(row.partition)) return;
     if (kind !== LARGE && !this.sizes.largest.wants(amountsOf(record, kind))) return;
     const address = new Address(row.partition, row.db, row.key);
@@ -107,22 +112,39 @@ export class SizeSurvey {
   }
 
   async #walkAll(run: Run): Promise<void> {
-    const { leadership, replica, clock } = this.#node;
-    while (!run.pause.isStopped) {
-      const led = leadership.led().filter((partition) => replica.serves(partition));
-      // What another node has led meanwhile has changed unheard.
-      const isLed = new Set(led);
-      for (const partition of run.walked) if (!isLed.has(partition)) run.walked.delete(partition);
-      const oldestFirst = led.sort((a, b) => this.#begunUs[a] - this.#begunUs[b]);
-      const fresh = oldestFirst.filter((partition) => !run.walked.has(partition));
-      for (const partition of fresh.length > 0 ? fresh : oldestFirst.slice(0, 1)) {
-        if (run.pause.isStopped) return;
-        this.#begunUs[partition] = clock.monotonicUs();
-        const pay = fresh.length > 0 ? this.#governed(run) : this.#slowly(run);
-        if (await readable(this.#walk(partition, pay))) run.walked.add(partition);
-      }
-      await run.pause.sleep(REWALK_REST_MS);
-    }
+    const { clock } = this.#node;
+    let restsUntilUs = 0;
+    do {
+      const led = this.#oldestFirst(run);
+      // Nobody waits for a rest where partitions are new here, as when a node has died.
+      const fresh = led.filter((partition) => !run.walked.has(partition));
+      for (const partition of fresh) await this.#walkOne(run, partition);
+      if (fresh.length > 0 || led.length === 0 || clock.monotonicUs() < restsUntilUs) continue;
+      const units = await this.#walkOne(run, led[0]);
+      restsUntilUs = clock.monotonicUs() + units * REWALK_REST_MS_PER_UNIT * US_PER_MS;
+    } while (await run.pause.sleep(SURVEY_LOOK_MS));
+  }
+
+  /** The partitions that this node leads. Others do not count as walked any more: what is written there is not heard. */
+  #oldestFirst({ walked }: Run): Partition[] {
+    const { leadership, replica } = this.#node;
+    const led = new Set(leadership.led().filter((partition) => replica.serves(partition)));
+    for (const partition of walked) if (!led.has(partition)) walked.delete(partition);
+    return [...led].sort((a, b) => this.#begunUs[a] - this.#begunUs[b]);
+  }
+
+  /** Resolves to how much work it was. */
+  async #walkOne(run: Run, partition: Partition): Promise<number> {
+    if (run.pause.isStopped) return 0;
+    this.#begunUs[partition] = this.#node.clock.monotonicUs();
+    const governed = this.#governed(run);
+    let units = 0;
+    const pay: Pay = (rows, bytes) => {
+      units += unitsOf(rows, bytes);
+      return governed(rows, bytes);
+    };
+    if (await readable(this.#walk(partition, pay))) run.walked.add(partition);
+    return units;
   }
 
   /** Resolves to whether it came to the end. */
@@ -150,7 +172,7 @@ export class SizeSurvey {
 
   async #countOutdated(run: Run): Promise<void> {
     const { outdated } = this.sizes;
-    while (await run.pause.sleep(REWALK_REST_MS)) {
+    while (await run.pause.sleep(SURVEY_LOOK_MS)) {
       for (const address of [...outdated.values()]) {
         if (run.pause.isStopped) return;
         if (!this.sizes.isCounting(address)) await readable(this.sizes.count(address, this.#governed(run)));
@@ -162,15 +184,6 @@ export class SizeSurvey {
   #governed({ pause }: Run): Pay {
     return async (rows, bytes) =>
       !pause.isStopped && (await this.#node.governor.admit('survey', unitsOf(rows, bytes))) && !pause.isStopped;
-  }
-
-  /** A ms for each row. It hurries when there are partitions that nobody has walked through, as when a node has died. */
-  #slowly(run: Run): Pay {
-    const governed = this.#governed(run);
-    return async (rows, bytes) => {
-      const hurries = this.#node.leadership.led().some((partition) => !run.walked.has(partition));
-      return (hurries || (await run.pause.sleep(unitsOf(rows, bytes)))) && governed(rows, bytes);
-    };
   }
 }
 

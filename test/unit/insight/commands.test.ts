@@ -77,6 +77,8 @@ test.serial('BIGKEYS tells the biggest and the longest keys, and follows what be
   t.deepEqual((await report<BigKeysReport>(client, 'BIGKEYS')).keys, []);
   await client.rpush('list', ...numbers(700));
   await shows(client, 'BIGKEYS', ['0 list list 700']);
+  await client.set('short', 'x');
+  t.is((await report<BigKeysReport>(client, 'BIGKEYS')).keys.at(-1)?.key, 'short');
 });
 
 test.serial('QUEUES tells lengths, and the clients that wait at all nodes', async (t) => {

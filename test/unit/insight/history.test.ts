@@ -73,12 +73,12 @@ test('intervals end on the borders of the clock, also if the timer comes early o
   t.is(next.delayMs, 9999);
 });
 
-test('a slow node with few calls moves the p99.9 of the cluster, and not its p99', (t) => {
+test('a slow node with few calls moves the p99.9 of the cluster, and not its p99', async (t) => {
   const nodes = new Map([
     ['a', told([10_000, 1, 2, 9950, packed([128, 9950])])],
     ['b', told([10_000, 3, null, 50, packed([65_536, 50])], [30_000, 4, 5, 0, ''])],
   ]);
-  t.deepEqual(mergeHistory(nodes, 0, 30_000), {
+  t.deepEqual(await mergeHistory(nodes, 0, 30_000), {
     stepMs: 10_000,
     timesMs: [10_000, 20_000, 30_000],
     commands: [{ name: 'get', calls: 10 }],
@@ -91,8 +91,8 @@ test('a slow node with few calls moves the p99.9 of the cluster, and not its p99
       { id: 'b', memoryBytes: [3, null, 4], diskUsedBytes: [null, null, 5], ...ROOM },
     ],
   });
-  t.deepEqual(mergeHistory(nodes, 10_000, 30_000).timesMs, [20_000, 30_000]);
-  t.deepEqual(mergeHistory(new Map([['a', told()]]), 0, 30_000).timesMs, []);
+  t.deepEqual((await mergeHistory(nodes, 10_000, 30_000)).timesMs, [20_000, 30_000]);
+  t.deepEqual((await mergeHistory(new Map([['a', told()]]), 0, 30_000)).timesMs, []);
 });
 
 test('a node keeps an hour, and a bounded part of each step', (t) => {
