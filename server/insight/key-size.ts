@@ -2,6 +2,7 @@
 import type { Address } from '../../cluster/ring/address.js';
 import { type ObjectBytes, siblingKind } from '../../cluster/version/codec.js';
 import {
+  ARRAY_CURSOR,
   type CollectionType,
   collectionTypeOf,
   decodeCollection,
@@ -42,12 +43,14 @@ export function sizeOf(
     return { type: head.type, bytes, elements: 0, head };
   }
   const type = collectionTypeOf(value);
-  const elements = type === 'stream' ? lengthOf(type, decodeCollection(value).elements) : elementCount(value);
+  const hasOthers = type === 'stream' || type === 'array';
+  const elements = hasOthers ? lengthOf(type, decodeCollection(value).elements) : elementCount(value);
   return { type, bytes, elements };
 }
 
-/** How many of these elements clients count. Groups and what is pending in them are elements of a stream too. */
+/** How many of these elements clients count. Groups and what is pending in them are elements of a stream too, and so is the cursor of an array. */
 export function lengthOf(type: CollectionType, elements: readonly Element[]): number {
+  if (type === 'array') return elements.filter(({ name }) => name !== ARRAY_CURSOR).length;
   return type === 'stream' ? elements.filter(({ name }) => name.startsWith(STREAM_ENTRY)).length : elements.length;
 }
 

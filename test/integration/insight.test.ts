@@ -10,10 +10,11 @@ const SEEN_MS = 180_000;
 const GETS_A_NODE = 100;
 const BLOCKED_S = 3;
 /** Enough that each node leads some of them. */
-const LISTS = 12;
+const LISTS = 8;
+const LIST_ELEMENTS = 600;
 /** With these the keys are more than a node's memory takes. */
-const FILLERS = 3000;
-const FILLER_BYTES = 4000;
+const FILLERS = 300;
+const FILLER_BYTES = 40_000;
 
 async function report<Told>(port: number, ...words: string[]): Promise<Told> {
   return JSON.parse(String(await ask(port, 'DYNAMO', ...words)));
@@ -102,8 +103,8 @@ test.serial(
     const expected = ['big null'];
     await client.set('big', 'x'.repeat(1_000_000));
     for (let list = LISTS; list > 0; list--) {
-      await client.rpush(`list${list}`, ...Array.from({ length: 600 * list }, () => 'element'));
-      expected.push(`list${list} ${600 * list}`);
+      await client.rpush(`list${list}`, ...Array.from({ length: LIST_ELEMENTS * list }, () => 'x'.repeat(60)));
+      expected.push(`list${list} ${LIST_ELEMENTS * list}`);
     }
     for (let key = 0; key < FILLERS; key++) await client.set(`filler${key}`, 'x'.repeat(FILLER_BYTES));
     await client.wait(2, 0);

@@ -48,16 +48,16 @@ const numbers = (count: number): string[] => Array.from({ length: count }, (_, a
 test.serial('BIGKEYS tells the biggest and the longest keys, and follows what becomes of them', async (t) => {
   const { connect } = await start(t);
   const client = connect(0);
-  await client.mset(numbers(3500).flatMap((key) => [key, 'x']));
+  for (const part of numbers(35)) await client.mset(numbers(100).flatMap((key) => [`${part} ${key}`, 'x']));
   await client.set(Buffer.from('big\xff', 'latin1'), 'x'.repeat(900_000));
   await connect(1, { db: 3 }).set('other', 'x'.repeat(800_000));
-  await client.sadd('set', numbers(5000));
+  await client.sadd('set', numbers(3100));
   await client.rpush('list', ...numbers(3000));
   await client.hset('hash', 'a', 1, 'b', 2);
   await shows(client, 'BIGKEYS 2', [
     '0 big\xff string null',
     '3 other string null',
-    '0 set set 5000',
+    '0 set set 3100',
     '0 list list 3000',
   ]);
   const [big] = (await report<BigKeysReport>(connect(2), 'BIGKEYS', 1)).keys;
@@ -77,6 +77,9 @@ test.serial('BIGKEYS tells the biggest and the longest keys, and follows what be
   t.deepEqual((await report<BigKeysReport>(client, 'BIGKEYS')).keys, []);
   await client.rpush('list', ...numbers(700));
   await shows(client, 'BIGKEYS', ['0 list list 700']);
+  await client.del('list');
+  await client.call('ARINSERT', 'array', 'a', 'b');
+  await shows(client, 'BIGKEYS', ['0 array array 2']);
   await client.set('short', 'x');
   t.is((await report<BigKeysReport>(client, 'BIGKEYS')).keys.at(-1)?.key, 'short');
 });
