@@ -1,6 +1,6 @@
 /** Makes one history of those that the nodes have told. */
 import { setImmediate } from 'node:timers/promises';
-import { Distribution } from './distribution.js';
+import { Distribution } from './durations.js';
 import { MS_PER_S, STEP_MS } from './limits.js';
 import type { HistoryReport, NodeHistory } from './report-fields.js';
 

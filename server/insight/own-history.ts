@@ -6,7 +6,7 @@ import { memoryAllowed } from '../config/cache-bytes.js';
 import type { Settings } from '../config/settings.js';
 import type { DiskMeter } from '../observe/disk-meter.js';
 import type { LatencyBook } from '../observe/latency-book.js';
-import { Distribution } from './distribution.js';
+import { Distribution } from './durations.js';
 import type { ToldHistory, ToldStep } from './merge-history.js';
 import { type CommandStep, Steps, type Usage } from './steps.js';
 import { fullInS, growthPerSecond } from './trend.js';

@@ -1,5 +1,5 @@
 /** The last hour of one node, a step for each ten seconds. Pure. */
-import { Distribution } from './distribution.js';
+import { Distribution } from './durations.js';
 import { HISTORY_MS, STEP_BYTES_MAX } from './limits.js';
 
 /** What one command did in a step. */

@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
 import type { Timers } from '../../../cluster/ports/timers.js';
-import { Distribution } from '../../../server/insight/distribution.js';
+import { Distribution } from '../../../server/insight/durations.js';
 import { STEP_BYTES_MAX } from '../../../server/insight/limits.js';
 import { mergeHistory, type ToldHistory, type ToldStep } from '../../../server/insight/merge-history.js';
 import { Steps } from '../../../server/insight/steps.js';
