@@ -58,6 +58,13 @@ export interface OpenKey {
   each(): Iterable<Element>;
   /** Writes elements of another collection of the same type as if they were new. */
   copy(elements: readonly Element[]): void;
+  /**
+   * As `copy`, for a collection of one row that has elements, and none of these names. They are only asked for when somebody looks at it. Their
+   * source may not change until then.
+   */
+  copyLater(elements: Iterable<Element>): void;
+  /** What `copyLater` has got, if nobody has looked. From now on it does not have them: the caller writes them. */
+  takeLater(): Iterable<Element> | undefined;
   /** The server's own form of it, for commands on several keys that read. */
   readonly collection: unknown;
   /** Undefined: no command has run yet on what is no large collection. */

@@ -5,6 +5,7 @@
 import { requestBytes } from '../../cluster/coordinator/changes/command.js';
 import { WRONG_TYPE } from '../../cluster/coordinator/changes/held.js';
 import { TOO_MANY } from '../../cluster/coordinator/collections/large-collections.js';
+import { inParts } from '../../cluster/in-parts.js';
 import type { CommandRequest, KeyHeld, OpenKey, OpenWith } from '../../cluster/ports/commands.js';
 import type { ActorId } from '../../cluster/version/actor.js';
 import {
@@ -21,10 +22,12 @@ import { decodeHead } from '../../cluster/version/large-collection.js';
 import { FieldReader, FieldWriter, MalformedFields } from '../../cluster/wire/byte-fields.js';
 import { ReplyBuffer, type RespVersion } from '../resp/reply-buffer.js';
 import { BufferPool } from '../resp/reply-memory.js';
+import { dumpOpen } from './dumped-key.js';
 import { CHANGED, IS_MISSING, TOLD, WAS_MISSING } from './key-facts.js';
 import { type Changes, type KeyType, Writing } from './key-type.js';
+import { List } from './list.js';
 import { namesLookedAt, onlyAdds } from './named-elements.js';
-import { type Work, workNow } from './work.js';
+import { eachOf, ITEMS_A_STEP, joined, type Work, workNow } from './work.js';
 
 /** What a function gets besides the key. */
 export interface Asked {
@@ -52,7 +55,7 @@ const WORDS_MAX = 2 ** 21;
 const WORD_SHOWN_MAX = 32;
 /**
  * Not the name of a command. Its answer is the encoded collection. The next word, if there is one, is how many bytes that may have: the answer is
- * empty if it has more. It is an error reply if this node does not have all elements.
+ * empty if it has more. With one more word the answer is that of `dumpOpen`, unless the node is of an earlier release. It is an error reply if this node does not have all elements.
  */
 export const ALL_ELEMENTS = '';
 /** What an encoded element takes beside its name and value. */
@@ -190,9 +193,18 @@ class FunctionsOnKey implements OpenKey {
     this.#tellsFacts = tellsFacts;
     if (this.room === 'part' && namesLookedAt(args) === undefined) return this.#ended(`ERR ${TOO_MANY.reason}`);
     if (this.room === 'full' && LENGTHENS.has(name)) return this.#ended(`OOM ${TOO_MANY.reason}`);
-    if (name === ALL_ELEMENTS) return this.#key.whole(args[1] && Number(args[1]));
+    if (name === ALL_ELEMENTS) return this.#whole(args);
     const error = found === undefined ? `ERR this node does not know ${name}` : this.#key.begin(found, args, out);
     return typeof error === 'object' ? this.#endedLater(error) : this.#ended(error);
+  }
+
+  *#whole([, most, form]: Read['args']): Work<Buffer> {
+    const pieces = yield* this.#key.whole(
+      most === undefined ? Number.POSITIVE_INFINITY : Number(most),
+      form !== undefined,
+    );
+    // Its last byte may be anything, so those who ask for facts always get some.
+    return yield* joined(this.#tellsFacts ? [...pieces, Buffer.of(TOLD)] : pieces);
   }
 
   *#endedLater(work: Work<string | undefined>): Work<Buffer> {
@@ -236,6 +248,14 @@ class FunctionsOnKey implements OpenKey {
     this.#key.copy(this.#types, elements);
   }
 
+  copyLater(elements: Iterable<Element>): void {
+    this.#key.copyLater(this.#types, elements);
+  }
+
+  takeLater(): Iterable<Element> | undefined {
+    return this.#key.takeLater();
+  }
+
   get type(): CollectionType | undefined {
     return this.#key.type;
   }
@@ -276,6 +296,8 @@ export class OnceOpen {
   #type: KeyType<unknown> | undefined;
   #open: unknown;
   #isSpoiled = false;
+  /** See `OpenKey.copyLater`. */
+  #later: Iterable<Element> | undefined;
   /** What the last function has found and done. */
   #wasMissing = false;
   #hasChanged = false;
@@ -298,6 +320,7 @@ export class OnceOpen {
 
   /** As `run`, or the work that comes to that. */
   begin(called: KeyFunction, args: readonly Buffer[], out: ReplyBuffer): string | undefined | Work<string | undefined> {
+    this.#copyNow();
     const { type } = called;
     const before = this.#state;
     if (type !== this.#type || this.#isEmptied) {
@@ -349,31 +372,42 @@ export class OnceOpen {
 
   /** Undefined also for a large collection, as long as its own rows are written. */
   written(): Written | undefined {
+    this.#copyNow();
     if (!this.#writing.isChanged || this.#type === undefined || isLarge(this.#type, this.#held)) return undefined;
     return this.#type.close(this.#open, this.#held, this.#writing);
   }
 
   changes(): ReadonlyMap<string, Element | undefined> | null {
+    this.#copyNow();
     return this.#isSpoiled ? null : this.#writing.changed;
   }
 
-  /** All that is there, as a value. Empty if that has more than `bytesMax`. */
-  whole(bytesMax = Number.POSITIVE_INFINITY): Buffer {
+  /** All that is there, in pieces: as a value, or as `dumpOpen` gives it. None if that has more than `bytesMax`. */
+  *whole(bytesMax: number, isDumped: boolean): Work<readonly Buffer[]> {
     const { newest } = this.#held;
-    if (newest === undefined) return Buffer.alloc(0);
-    if (newest.kind === COLLECTION && this.#type === undefined) return newest.value;
-    const elements = this.elements();
-    const bytes = elements.reduce((sum, { name, value }) => sum + ELEMENT_BYTES + name.length + value.length, 0);
-    if (bytes > bytesMax) return Buffer.alloc(0);
+    const type = this.#type?.name;
+    if (newest === undefined) return [];
+    if (newest.kind === COLLECTION && this.#type === undefined) return [newest.value];
+    if (this.isMissing || type === undefined) return [];
+    if (bytesMax < Number.POSITIVE_INFINITY && isLonger(this.each(), bytesMax)) return [];
+    if (isDumped) return yield* dumpOpen(type, this.collection, this.each());
+    const elements: Element[] = [];
     const clock = new Map<ActorId, number>();
-    for (const { dot } of elements) clock.set(dot.actor, dot.counter);
-    return encodeCollection({ type: collectionTypeOf(newest.value), clock, elements });
+    yield* eachOf(this.each(), (element) => {
+      elements.push(element);
+      clock.set(element.dot.actor, element.dot.counter);
+    });
+    return [encodeCollection({ type, clock, elements })];
   }
 
   savepoint(): () => void {
+    this.#copyNow();
     const { savepoint } = this.#writing;
     const before = this.#state;
-    return () => void this.#takeBack(savepoint, before);
+    return () => {
+      this.#later = undefined;
+      this.#takeBack(savepoint, before);
+    };
   }
 
   take(changes: Changes): boolean {
@@ -390,10 +424,12 @@ export class OnceOpen {
   }
 
   elements(): readonly Element[] {
+    this.#copyNow();
     return this.#type?.elements(this.#open) ?? [];
   }
 
   each(): Iterable<Element> {
+    this.#copyNow();
     return this.#type?.each?.(this.#open) ?? this.elements();
   }
 
@@ -404,7 +440,25 @@ export class OnceOpen {
       this.#type = types.get(collectionTypeOf(newest.value));
       this.#open = this.#type?.open(this.#held, this.#writing);
     }
-    this.#type?.copy?.(this.#open, elements);
+    this.#copyNow();
+    if (elements.length > 0) this.#type?.copy?.(this.#open, elements);
+  }
+
+  copyLater(types: Types, elements: Iterable<Element>): void {
+    this.copy(types, []);
+    this.#later = this.#open instanceof List ? this.#open.placedBehind(elements) : elements;
+  }
+
+  takeLater(): Iterable<Element> | undefined {
+    const later = this.#later;
+    this.#later = undefined;
+    return later;
+  }
+
+  /** Somebody looks at the collection, so it needs all its elements. */
+  #copyNow(): void {
+    if (this.#later === undefined) return;
+    for (const some of inParts(this.takeLater() ?? [], ITEMS_A_STEP)) this.#type?.copy?.(this.#open, some);
   }
 
   get type(): CollectionType | undefined {
@@ -412,6 +466,7 @@ export class OnceOpen {
   }
 
   get collection(): unknown {
+    this.#copyNow();
     return this.#open;
   }
 
@@ -465,6 +520,15 @@ export class OnceOpen {
 
 function* endedLater<T>(work: Work<T>, ended: (result: T) => T): Work<T> {
   return ended(yield* work);
+}
+
+function isLonger(elements: Iterable<Element>, bytesMax: number): boolean {
+  let bytes = 0;
+  for (const { name, value } of elements) {
+    bytes += ELEMENT_BYTES + name.length + value.length;
+    if (bytes > bytesMax) return true;
+  }
+  return false;
 }
 
 function isLarge({ replaces = false }: KeyType<unknown>, { newest }: KeyHeld): boolean {

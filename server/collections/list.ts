@@ -1,6 +1,6 @@
 import type { Element } from '../../cluster/version/collection.js';
 import { type Changes, collectionType, type Open, type Writing } from './key-type.js';
-import { firstPlace, outerPlace, placeBetween, placesWithin } from './places.js';
+import { firstPlace, outerPlace, placeBetween, placesWithin, placeWithin } from './places.js';
 import { Ranked, takeByName } from './ranked.js';
 import { ITEMS_A_STEP, type Work } from './work.js';
 
@@ -92,6 +92,17 @@ export class List implements Open {
       elements.map(({ value }) => value),
       false,
     );
+  }
+
+  /** These elements with the names that they would get if they were pushed. It is not changed. It must have an element. */
+  placedBehind(elements: Iterable<Element>): Iterable<Element> {
+    const writer = this.#writer();
+    const place = outerPlace(this.some(this.size - 1, 1)[0].name, false, writer);
+    return (function* () {
+      let index = 0;
+      for (const { value, dot } of elements)
+        yield { name: placeWithin(place, index++, writer), value, dot, expiryMs: 0 };
+    })();
   }
 
   take(changes: Changes): void {

@@ -28,7 +28,12 @@ export function outerPlace(end: string, isBefore: boolean, writer: number): stri
 /** The names of several elements that are pushed together to `place`, in their order. */
 export function placesWithin(place: string, count: number, writer: number): string[] {
   if (count === 1) return [place];
-  return Array.from({ length: count }, (_, index) => place + written(BELOW_MIDDLE + index, BELOW_BYTES, writer));
+  return Array.from({ length: count }, (_, index) => placeWithin(place, index, writer));
+}
+
+/** One of them. */
+export function placeWithin(place: string, index: number, writer: number): string {
+  return place + written(BELOW_MIDDLE + index, BELOW_BYTES, writer);
 }
 
 /** A name between two neighbours. It stays short, also where thousands are inserted at one place. */

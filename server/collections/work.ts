@@ -13,6 +13,30 @@ export function* eachOf<I>(items: Iterable<I>, use: (item: I) => void): Work<voi
   }
 }
 
+/** As `Array.from`. */
+export function* mapped<I, T>(items: Iterable<I>, map: (item: I) => T): Work<T[]> {
+  const made: T[] = [];
+  yield* eachOf(items, (item) => made.push(map(item)));
+  return made;
+}
+
+/** How many bytes it copies before it yields. */
+const BYTES_A_STEP = 2 * 1024 * 1024;
+
+/** As `Buffer.concat`. */
+export function* joined(pieces: readonly Buffer[]): Work<Buffer> {
+  const all = Buffer.allocUnsafe(pieces.reduce((bytes, { length }) => bytes + length, 0));
+  let at = 0;
+  let pausedAt = 0;
+  for (const piece of pieces) {
+    at += piece.copy(all, at);
+    if (at - pausedAt < BYTES_A_STEP) continue;
+    pausedAt = at;
+    yield;
+  }
+  return all;
+}
+
 /** Where nobody can wait. */
 export function workNow<T>(work: Work<T>): T {
   for (;;) {

@@ -22,11 +22,9 @@ import { refusesKey, refusesValues } from './arguments/key-argument.js';
 import { type Call, type CommandRow, type Handler, refuse } from './command.js';
 import { refusesFailure } from './errors.js';
 import { keepsSiblings } from './shown-sibling.js';
-import { getStep, modifyStep, type Steps } from './steps.js';
+import { getStep, type Steps } from './steps.js';
 
 const ERROR = 45; // -
-/** How many words are written with one request. */
-const WORDS_A_STEP = 2_000;
 const NO_REPLY = Buffer.alloc(0);
 const READ: LongRead = { isNext: false, isShared: true };
 
@@ -227,7 +225,8 @@ export function* functionSteps(
 type Words = readonly (Buffer | string)[];
 type Answered = Buffer | Failure | ErrorText;
 
-function runFunction(
+/** As `functionStep`, with a callback. */
+export function runFunction(
   keys: Keys,
   address: Address,
   words: Words,
@@ -251,25 +250,6 @@ export function* countStep(keys: Keys, address: Address, words: readonly (Buffer
 }
 
 type Counted = { readonly count: number } | Failure | ErrorText;
-
-/**
- * Replaces whatever a key holds by what a command such as `sadd` makes of these words; by nothing if there are none. The command has to
- * make the same of some words after the others.
- */
-export function* replaceStep(
-  keys: Keys,
-  address: Address,
-  name: string,
-  words: readonly string[],
-): Steps<Failure | ErrorText | undefined> {
-  const { failure } = yield* modifyStep(keys, address, { kind: 'delete', context: undefined });
-  if (failure !== undefined) return failure;
-  for (let at = 0; at < words.length; at += WORDS_A_STEP) {
-    const done = yield* functionStep(keys, address, [name, address.key, ...words.slice(at, at + WORDS_A_STEP)]);
-    if (!Buffer.isBuffer(done)) return done;
-  }
-  return undefined;
-}
 
 function readsOnly(): never {
   throw new Error('a command that only reads has written');

@@ -20,7 +20,9 @@ import { getWhole } from './whole-key.js';
 
 /** How many steps of a command run before other clients have their turn, and for how long. */
 const STEPS_A_TURN = 1_000;
-const TURN_US_MAX = 20_000;
+const TURN_US_MAX = 3_000;
+/** The first stretch is longer: a command that pauses may have to begin anew, alone. */
+const FIRST_TURN_US_MAX = 10_000;
 
 type Ask = (answer: (result: unknown) => void) => void;
 export type Steps<T> = Generator<Ask, T, unknown>;
@@ -87,8 +89,9 @@ interface Pauses {
 
 /** Runs the steps. Without `pauses`, `done` is called during the call if all answers come at once. */
 export function runSteps<T>(steps: Steps<T>, done: (result: T) => void, pauses?: Pauses): void {
+  let turnUs = FIRST_TURN_US_MAX;
   const goOn = (given: unknown): void => {
-    const untilUs = pauses === undefined ? Number.POSITIVE_INFINITY : pauses.clock.monotonicUs() + TURN_US_MAX;
+    const untilUs = pauses === undefined ? Number.POSITIVE_INFINITY : pauses.clock.monotonicUs() + turnUs;
     let next = steps.next(given);
     for (let count = 1; next.done !== true; count++) {
       let isAsking = true;
@@ -102,6 +105,7 @@ export function runSteps<T>(steps: Steps<T>, done: (result: T) => void, pauses?:
       isAsking = false;
       if (!hasCome) return;
       if (pauses !== undefined && (count >= STEPS_A_TURN || pauses.clock.monotonicUs() >= untilUs)) {
+        turnUs = TURN_US_MAX;
         if (pauses.goesOn()) setImmediate(() => goOn(result));
         return;
       }

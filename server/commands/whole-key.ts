@@ -27,21 +27,44 @@ export function getWhole(
   address: Address,
   done: (failure: Failure | undefined, object: ObjectBytes | undefined) => void,
 ): void {
+  getLarge(keys, address, 'value', (failure, object, value) => {
+    if (object === undefined || value === undefined) return done(failure, object);
+    const { clock, siblings } = decodeObject(object);
+    const whole = siblings.slice(0, 1).map((newest) => ({ ...newest, kind: COLLECTION, value }));
+    done(undefined, encodeObject({ clock, siblings: whole }));
+  });
+}
+
+/** As `getWhole`. Of a large collection `done` gets the head, and what the node that has it open answers to `ALL_ELEMENTS`. */
+export function getLarge(
+  keys: Keys,
+  address: Address,
+  form: 'value' | 'dump',
+  done: (failure: Failure | undefined, object: ObjectBytes | undefined, answer?: Buffer) => void,
+): void {
   keys.get(address, undefined, (_state, failure, object) => {
     if (failure !== undefined || object === undefined || newestKind(object) !== LARGE) {
       done(failure, object);
       return;
     }
-    const { clock, siblings } = decodeObject(Buffer.from(object));
-    const most = keys.missing === undefined ? [] : [Buffer.from(`${STEP_BYTES_MAX}`)];
-    const answered: CommandDone = (failed, value) => {
-      const [newest] = siblings;
+    const head = Buffer.from(object);
+    const isStep = keys.missing !== undefined;
+    const answered: CommandDone = (failed, answer) => {
+      if (answer?.[0] === ERROR_REPLY) done(TOO_MANY, undefined);
       // Outside a transaction the key may have gone meanwhile.
-      if (value?.[0] === ERROR_REPLY) done(TOO_MANY, undefined);
-      else if (value?.length === 0) done(most.length === 0 ? undefined : TOO_LONG, undefined);
-      else if (failed !== undefined || value === undefined || newest === undefined) done(failed, undefined);
-      else done(undefined, encodeObject({ clock, siblings: [{ ...newest, kind: COLLECTION, value }] }));
+      else if (answer?.length === 0) done(isStep ? TOO_LONG : undefined, undefined);
+      else if (failed !== undefined || answer === undefined) done(failed, undefined);
+      else done(undefined, head, answer);
     };
-    keys.command(address, encodeRequest([Buffer.from(ALL_ELEMENTS), ...most], 2), answered, READ);
+    const words = [
+      ALL_ELEMENTS,
+      `${isStep ? STEP_BYTES_MAX : Number.POSITIVE_INFINITY}`,
+      ...(form === 'dump' ? [form] : []),
+    ];
+    const request = encodeRequest(
+      words.map((word) => Buffer.from(word)),
+      2,
+    );
+    keys.command(address, request, answered, READ);
   });
 }

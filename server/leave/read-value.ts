@@ -60,7 +60,10 @@ async function expiringFieldsOf(
     if (!Array.isArray(times)) return NONE;
     for (const [index, field] of some.entries()) {
       const expiryMs = Number(times[index]);
-      if (expiryMs > 0) byTime.set(expiryMs, [...(byTime.get(expiryMs) ?? []), field]);
+      if (expiryMs <= 0) continue;
+      const same = byTime.get(expiryMs) ?? [];
+      same.push(field);
+      byTime.set(expiryMs, same);
     }
   }
   return byTime;

@@ -6,10 +6,11 @@
  *   value:  a string for the kinds 0 and 3, an i64 for 1, a double for 2
  * ```
  */
-import { ARRAY_CURSOR } from '../../cluster/version/collection.js';
+import { ARRAY_CURSOR, type Element } from '../../cluster/version/collection.js';
 import { INDEX_MAX, indexBytes } from '../collections/array-names.js';
+import type { PayloadWriter } from './payload-writer.js';
 import { MalformedData, type RdbReader } from './rdb-reader.js';
-import { encodeLength, encodeString, longLength } from './rdb-writer.js';
+import { encodeLength, longLength } from './rdb-writer.js';
 import { isOfValkey, type ValueForm } from './value-form.js';
 
 export const ARRAY_FORM: ValueForm = { type: 28, version: 14 };
@@ -55,20 +56,16 @@ export function skipArray(reader: RdbReader): void {
   }
 }
 
-/** In parts that follow each other. */
-export function encodeArray(words: readonly Buffer[]): Buffer[] {
-  const parts: Buffer[] = [];
-  let [count, next] = [0, 0n];
-  for (let at = 0; at < words.length; at += 2) {
-    const [name, value] = [words[at], words[at + 1]];
-    if (name.equals(CURSOR)) next = value.readBigUInt64BE();
-    else {
-      parts.push(longLength(name.readBigUInt64BE()), WRITTEN_KIND, ...encodeString(value));
-      count++;
-    }
-  }
-  const cursor = next === 0n ? [encodeLength(0)] : [encodeLength(1), longLength(next - 1n)];
-  return [encodeLength(count), ...cursor, ...parts];
+/** What stands before the elements, in parts. `cursor`: the value of the element that says where the array inserts next. */
+export function arrayHeader(count: number, cursor: Buffer | undefined): Buffer[] {
+  const next = cursor?.readBigUInt64BE() ?? 0n;
+  return [encodeLength(count), ...(next === 0n ? [encodeLength(0)] : [encodeLength(1), longLength(next - 1n)])];
+}
+
+export function writeArrayElement(to: PayloadWriter, { name, value }: Pick<Element, 'name' | 'value'>): void {
+  to.raw(longLength(Buffer.from(name, 'latin1').readBigUInt64BE()));
+  to.raw(WRITTEN_KIND);
+  to.string(value);
 }
 
 /** The text that Redis keeps as this double: its shortest digits, with a point and without an exponent. */

@@ -1,80 +1,92 @@
-/** Writes what `listpackElements` in `packed.ts` reads, to the byte as Redis does. */
+/** Writes what `listpackElements` in `packed.ts` reads, to the byte as Redis does. A hot file. */
 import { parseInteger } from '../../cluster/version/decimal.js';
 
 const HEADER_BYTES = 6;
 const ELEMENTS_MAX = 0xffff;
 const END = Buffer.of(0xff);
-/** Longer texts are no integer of 64 bits. */
-const INTEGER_CHARS_MAX = 20;
-/** Bits of an integer, and the byte that stands before it. */
+const FIRST_BYTES = 256;
+/** What stands before and behind a text, or all of an integer. */
+const FRAME_BYTES_MAX = 10;
+const NINE = 57;
+/** Bytes of an integer, and the byte that stands before it. */
 const WIDTHS = [
-  [16, 0xf1],
-  [24, 0xf2],
-  [32, 0xf3],
-  [64, 0xf4],
+  [2, 0xf1],
+  [3, 0xf2],
+  [4, 0xf3],
 ] as const;
+const WIDEST = 0xf4;
 
 export class ListpackWriter {
-  readonly #parts: Buffer[] = [];
+  #elements = Buffer.allocUnsafe(FIRST_BYTES);
+  #at = 0;
   #count = 0;
-  /** With its header and its end. */
-  bytes = HEADER_BYTES + 1;
 
-  text(value: Buffer): this {
-    const integer = value.length <= INTEGER_CHARS_MAX ? parseInteger(value) : undefined;
-    if (integer !== undefined && BigInt.asIntN(64, integer) === integer) return this.integer(integer);
-    return this.#append(textHeader(value.length), value);
+  /** With its header and its end. */
+  get bytes(): number {
+    return HEADER_BYTES + this.#at + END.length;
   }
 
-  integer(value: bigint): this {
-    return this.#append(packedInteger(value));
+  text(value: Buffer): this {
+    const { length } = value;
+    const integer = value[0] <= NINE ? parseInteger(value) : undefined;
+    if (integer !== undefined) return this.integer(integer);
+    const to = this.#withRoom(length);
+    let at = this.#at;
+    if (length < 64) at = to.writeUInt8(0x80 | length, at);
+    else if (length < 4096) at = to.writeUInt16BE(0xe000 | length, at);
+    else at = to.writeUInt32LE(length, to.writeUInt8(0xf0, at));
+    to.set(value, at);
+    return this.#endAt(at + length);
+  }
+
+  /** Of up to 64 bits. */
+  integer(value: bigint | number): this {
+    const to = this.#withRoom(0);
+    const at = this.#at;
+    const number = Number(value);
+    if (number >= 0 && number < 128) return this.#endAt(to.writeUInt8(number, at));
+    if (fits(number, 13)) return this.#endAt(to.writeUInt16BE(0xc000 | (number & 0x1fff), at));
+    const width = WIDTHS.find(([bytes]) => fits(number, 8 * bytes));
+    to[at] = width?.[1] ?? WIDEST;
+    return this.#endAt(width ? to.writeIntLE(number, at + 1, width[0]) : to.writeBigInt64LE(BigInt(value), at + 1));
+  }
+
+  /** Writes another first element. Both it and the old one are from 0 to 127, which take as many bytes. */
+  replaceFirst(value: number): this {
+    this.#elements[0] = value;
+    return this;
   }
 
   finish(): Buffer {
-    const header = Buffer.alloc(HEADER_BYTES);
+    const header = Buffer.allocUnsafe(HEADER_BYTES);
     header.writeUInt32LE(this.bytes, 0);
     header.writeUInt16LE(Math.min(this.#count, ELEMENTS_MAX), 4);
-    return Buffer.concat([header, ...this.#parts, END]);
+    return Buffer.concat([header, this.#elements.subarray(0, this.#at), END]);
   }
 
-  #append(...parts: readonly Buffer[]): this {
-    const length = parts.reduce((sum, part) => sum + part.length, 0);
-    const back = backLength(length);
-    this.#parts.push(...parts, back);
-    this.bytes += length + back.length;
+  #withRoom(bytes: number): Buffer {
+    const needed = this.#at + bytes + FRAME_BYTES_MAX;
+    if (needed > this.#elements.length) {
+      const longer = Buffer.allocUnsafe(Math.max(needed, 2 * this.#elements.length));
+      this.#elements.copy(longer, 0, 0, this.#at);
+      this.#elements = longer;
+    }
+    return this.#elements;
+  }
+
+  /** Behind an element stands its length, for those who read backwards: seven bits a byte, the highest first. */
+  #endAt(end: number): this {
+    const length = end - this.#at;
+    const count = length <= 127 ? 1 : length < 16_383 ? 2 : length < 2_097_151 ? 3 : length < 268_435_455 ? 4 : 5;
+    for (let i = 0; i < count; i++) {
+      this.#elements[end + i] = ((length >>> (7 * (count - 1 - i))) & 127) | (i === 0 ? 0 : 128);
+    }
+    this.#at = end + count;
     this.#count++;
     return this;
   }
 }
 
-function textHeader(length: number): Buffer {
-  if (length < 64) return Buffer.of(0x80 | length);
-  if (length < 4096) return Buffer.of(0xe0 | (length >> 8), length & 0xff);
-  const header = Buffer.alloc(5);
-  header[0] = 0xf0;
-  header.writeUInt32LE(length, 1);
-  return header;
-}
-
-function packedInteger(value: bigint): Buffer {
-  if (value >= 0n && value < 128n) return Buffer.of(Number(value));
-  if (BigInt.asIntN(13, value) === value) {
-    const bits = Number(BigInt.asUintN(13, value));
-    return Buffer.of(0xc0 | (bits >> 8), bits & 0xff);
-  }
-  const [width, first] = WIDTHS.find(([bits]) => BigInt.asIntN(bits, value) === value) ?? WIDTHS[3];
-  const bytes = Buffer.alloc(9);
-  bytes[0] = first;
-  bytes.writeBigInt64LE(value, 1);
-  return bytes.subarray(0, 1 + width / 8);
-}
-
-/** The length of an element, for those who read backwards: seven bits a byte, the highest first. */
-function backLength(length: number): Buffer {
-  const bytes = [length & 127];
-  const count = length <= 127 ? 1 : length < 16_383 ? 2 : length < 2_097_151 ? 3 : length < 268_435_455 ? 4 : 5;
-  for (let rest = Math.floor(length / 128); bytes.length < count; rest = Math.floor(rest / 128)) {
-    bytes.unshift(rest & 127);
-  }
-  return Buffer.from(bytes.map((byte, at) => (at === 0 ? byte : byte | 128)));
+function fits(value: number, bits: number): boolean {
+  return value >= -(2 ** (bits - 1)) && value < 2 ** (bits - 1);
 }

@@ -1,9 +1,8 @@
 /** Writes lengths and strings as `rdb-reader.ts` reads them. Redis compresses long strings, and takes them like this too. */
-import { parseInteger } from '../../cluster/version/decimal.js';
 import { INT_8, INT_16, INT_32, LENGTH_6_MAX, LENGTH_14, LENGTH_14_MAX, LENGTH_32, LENGTH_64 } from './rdb-reader.js';
 
 /** Longer texts are no integer of 32 bits. */
-const INTEGER_CHARS_MAX = 11;
+export const INTEGER_CHARS_MAX = 11;
 
 export function encodeLength(length: number): Buffer {
   if (length <= LENGTH_6_MAX) return Buffer.of(length);
@@ -30,10 +29,10 @@ export function encodeString(value: Buffer): readonly Buffer[] {
 }
 
 function encodedInteger(value: Buffer): Buffer | undefined {
-  const parsed = parseInteger(value);
-  if (parsed === undefined || BigInt.asIntN(32, parsed) !== parsed) return undefined;
-  const number = Number(parsed);
-  const bytes = Buffer.alloc(5);
+  const text = value.toString('latin1');
+  const number = Number(text) | 0;
+  if (`${number}` !== text) return undefined;
+  const bytes = Buffer.allocUnsafe(5);
   if (number === (number << 24) >> 24) {
     bytes[0] = INT_8;
     return bytes.subarray(0, bytes.writeInt8(number, 1));

@@ -7,7 +7,6 @@
  *   0 | ms | number | fields | field | value … | elements before this one    one with others.    1 or 3: it is deleted
  * ```
  */
-import type { Element } from '../../cluster/version/collection.js';
 import { parseInteger } from '../../cluster/version/decimal.js';
 import type { Stream } from '../collections/stream.js';
 import { decodeFields } from '../collections/stream-fields.js';
@@ -35,69 +34,58 @@ interface Unpacked {
   readonly words: readonly Buffer[];
 }
 
-export function nodesOf(stream: Stream): PackedNode[] {
-  const nodes: NodeWriter[] = [];
+export function* nodesOf(stream: Stream): Generator<PackedNode, void> {
+  let node: NodeWriter | undefined;
   for (const entry of stream.from(0)) {
     const words = decodeFields(entryFields(entry));
-    const last = nodes.at(-1);
-    if (last?.takes(words) === true) last.add(entry, words);
-    else nodes.push(new NodeWriter(entry, words));
+    if (node?.takes(words) === false) {
+      yield node.finish();
+      node = undefined;
+    }
+    node ??= new NodeWriter(entryId(entry), words);
+    node.add(entryId(entry), words);
   }
-  return nodes.map((node) => node.finish());
+  if (node !== undefined) yield node.finish();
 }
 
 class NodeWriter {
   readonly #id: string;
+  readonly #first: readonly [ms: bigint, number: bigint];
   readonly #fields: readonly Buffer[];
-  readonly #entries: ((to: ListpackWriter) => void)[] = [];
-  /** As long as the node is so far. */
-  readonly #measure: ListpackWriter;
+  readonly #writer: ListpackWriter;
+  #entries = 0;
 
-  constructor(first: Element, words: readonly Buffer[]) {
-    this.#id = entryId(first);
-    this.#fields = fieldsIn(words);
-    this.#measure = this.#begin();
-    this.add(first, words);
+  /** Of the first entry, which is still to be added. */
+  constructor(id: string, words: readonly Buffer[]) {
+    this.#id = id;
+    this.#first = partsOf(id);
+    this.#fields = words.filter((_word, at) => at % 2 === 0);
+    this.#writer = new ListpackWriter().integer(0).integer(0).integer(this.#fields.length);
+    for (const field of this.#fields) this.#writer.text(field);
+    this.#writer.integer(0);
   }
 
   takes(words: readonly Buffer[]): boolean {
     const bytes = words.reduce((sum, { length }) => sum + length, 0);
-    return this.#entries.length < NODE_ENTRIES_MAX && this.#measure.bytes + bytes < NODE_BYTES_MAX;
+    return this.#entries < NODE_ENTRIES_MAX && this.#writer.bytes + bytes < NODE_BYTES_MAX;
   }
 
-  add(entry: Element, words: readonly Buffer[]): void {
-    const fields = fieldsIn(words);
-    const own = this.#fields;
-    const isSame = fields.length === own.length && fields.every((field, at) => field.equals(own[at] as Buffer));
-    const [firstMs, firstNumber] = partsOf(this.#id);
-    const [ms, number] = partsOf(entryId(entry));
-    const write = (to: ListpackWriter): void => {
-      to.integer(isSame ? SAME_FIELDS : 0n);
-      to.integer(BigInt.asIntN(64, ms - firstMs)).integer(BigInt.asIntN(64, number - firstNumber));
-      if (!isSame) to.integer(BigInt(fields.length));
-      for (const [at, word] of words.entries()) if (!isSame || at % 2 === 1) to.text(word);
-      to.integer(BigInt(isSame ? fields.length + 3 : words.length + 4));
-    };
-    write(this.#measure);
-    this.#entries.push(write);
+  add(id: string, words: readonly Buffer[]): void {
+    const to = this.#writer;
+    const fields = words.length / 2;
+    const isSame = fields === this.#fields.length && this.#fields.every((field, at) => field.equals(words[2 * at]));
+    const [ms, number] = partsOf(id);
+    to.integer(isSame ? SAME_FIELDS : 0);
+    to.integer(BigInt.asIntN(64, ms - this.#first[0])).integer(BigInt.asIntN(64, number - this.#first[1]));
+    if (!isSame) to.integer(fields);
+    for (let at = isSame ? 1 : 0; at < words.length; at += isSame ? 2 : 1) to.text(words[at]);
+    to.integer(isSame ? fields + 3 : words.length + 4);
+    this.#entries++;
   }
 
   finish(): PackedNode {
-    const writer = this.#begin();
-    for (const write of this.#entries) write(writer);
-    return { id: this.#id, packed: writer.finish() };
+    return { id: this.#id, packed: this.#writer.replaceFirst(this.#entries).finish() };
   }
-
-  #begin(): ListpackWriter {
-    const writer = new ListpackWriter().integer(BigInt(Math.max(1, this.#entries.length))).integer(0n);
-    writer.integer(BigInt(this.#fields.length));
-    for (const field of this.#fields) writer.text(field);
-    return writer.integer(0n);
-  }
-}
-
-function fieldsIn(words: readonly Buffer[]): Buffer[] {
-  return words.filter((_word, at) => at % 2 === 0);
 }
 
 /** The entries of a node that are not deleted. Throws `MalformedData`. */

@@ -22,8 +22,10 @@ import { Ranked } from '../collections/ranked.js';
 import { Stream } from '../collections/stream.js';
 import type { Group } from '../collections/stream-group.js';
 import { idOf, partsOf } from '../collections/stream-id.js';
+import { eachOf, ITEMS_A_STEP, type Work } from '../collections/work.js';
+import { PayloadWriter } from './payload-writer.js';
 import { MalformedData, type RdbReader } from './rdb-reader.js';
-import { encodeLength, encodeString, longLength } from './rdb-writer.js';
+import { encodeLength, longLength } from './rdb-writer.js';
 import { nodeEntries, nodesOf } from './stream-nodes.js';
 import { isOfValkey, SHARED_TYPES_MAX, type ValueForm } from './value-form.js';
 
@@ -34,24 +36,35 @@ const TIME_BYTES = 8;
 /** When a consumer was active that was never given anything, as `readTime` reads it. */
 const NEVER = Number.MAX_SAFE_INTEGER;
 const UNKNOWN = 2n ** 64n - 1n;
+/** So many nodes of up to a hundred entries are written or read before others have their turn. */
+const NODES_A_STEP = 4;
 
-/** The elements of a stream as `RdbValue.words`: names and values in turn. */
-function streamWords(elements: readonly Element[]): Buffer[] {
-  return elements.flatMap(({ name, value }) => [Buffer.from(name, 'latin1'), value]);
+/** A stream of these elements, which belongs to no key. */
+export function streamOf(elements: Iterable<Pick<Element, 'name' | 'value'>>): Stream {
+  const writing = newWriting();
+  const { dot } = writing;
+  return new Stream(
+    Array.from(elements, ({ name, value }) => ({ name, value, dot, expiryMs: 0 })),
+    writing,
+  );
 }
 
-export function encodeStream(words: readonly Buffer[]): Buffer[] {
-  const stream = new Stream(elementsIn(words), newWriting());
-  const nodes = nodesOf(stream);
-  const parts: Buffer[] = [encodeLength(nodes.length)];
-  for (const { id, packed } of nodes) {
-    parts.push(...encodeString(Buffer.from(id, 'latin1')), ...encodeString(packed));
+/** In pieces that follow each other. */
+export function* writeStream(stream: Stream): Work<readonly Buffer[]> {
+  const to = new PayloadWriter();
+  let nodes = 0;
+  for (const { id, packed } of nodesOf(stream)) {
+    to.text(id);
+    to.string(packed);
+    if (++nodes % NODES_A_STEP === 0) yield;
   }
-  parts.push(encodeLength(stream.length), idParts(stream.lastId), idParts(stream.firstId), idParts(stream.deletedId));
-  parts.push(longLength(BigInt(stream.added)));
+  to.length(stream.length);
+  for (const id of [stream.lastId, stream.firstId, stream.deletedId]) to.raw(idParts(id));
+  to.raw(longLength(BigInt(stream.added)));
   const groups = stream.groups();
-  parts.push(encodeLength(groups.length));
-  return [...parts, ...groups.flatMap(groupParts)];
+  to.length(groups.length);
+  for (const group of groups) yield* writeGroup(to, group);
+  return [encodeLength(nodes), ...to.pieces];
 }
 
 /** The version of a stream, or 0: the value is none. */
@@ -60,14 +73,20 @@ export function streamVersion(form: ValueForm): number {
 }
 
 /** Throws `MalformedData`. */
-export function readStream(reader: RdbReader, version: number): Buffer[] {
-  const stream = new Stream([], newWriting());
+export function* readingStream(reader: RdbReader, version: number): Work<Stream> {
+  const writing = newWriting();
+  const { dot } = writing;
+  const stream = new Stream([], writing);
   for (let left = reader.length(); left > 0; left--) {
     const first = reader.string().toString('latin1');
     for (const { id, words } of nodeEntries(first, reader.string())) {
       if (id <= stream.lastId) throw new MalformedData('the ids of a stream do not rise');
       stream.add(id, words);
     }
+    if (left % NODES_A_STEP !== 0) continue;
+    // Nothing is undone here, so it need not remember what was written.
+    writing.renew(() => dot);
+    yield;
   }
   if (reader.length() !== stream.length) throw new MalformedData('a stream has another length');
   const lastId = readId(reader);
@@ -75,12 +94,12 @@ export function readStream(reader: RdbReader, version: number): Buffer[] {
   if (version >= 2) readId(reader);
   const deletedId = version >= 2 ? readId(reader) : undefined;
   stream.setLast(lastId, version >= 2 ? Number(reader.long()) : stream.length, deletedId);
-  for (let left = reader.length(); left > 0; left--) readGroup(reader, stream, version);
+  for (let left = reader.length(); left > 0; left--) yield* readGroup(reader, stream, version);
   if (version >= 4) readProducers(reader, stream);
-  return streamWords(stream.elements());
+  return stream;
 }
 
-function readGroup(reader: RdbReader, stream: Stream, version: number): void {
+function* readGroup(reader: RdbReader, stream: Stream, version: number): Work<void> {
   const name = reader.string().toString('latin1');
   if (stream.group(name) !== undefined) throw new MalformedData('a group is there twice');
   const lastId = readId(reader);
@@ -91,25 +110,27 @@ function readGroup(reader: RdbReader, stream: Stream, version: number): void {
   for (let left = reader.length(); left > 0; left--) {
     const id = reader.take(ID_BYTES).toString('latin1');
     pending.set(id, { deliveredMs: readTime(reader), count: Number(reader.long()) });
+    if (left % ITEMS_A_STEP === 0) yield;
   }
-  const readEach = (give: (id: string, given: Pick<Pending, 'deliveredMs' | 'count'>) => void): void => {
+  function* readEach(give: (id: string, given: Pick<Pending, 'deliveredMs' | 'count'>) => void): Work<void> {
     for (let ids = reader.length(); ids > 0; ids--) {
       const id = reader.take(ID_BYTES).toString('latin1');
       const given = pending.get(id);
       if (given === undefined) throw new MalformedData('a consumer has an entry that its group does not know');
       pending.delete(id);
       give(id, given);
+      if (ids % ITEMS_A_STEP === 0) yield;
     }
-  };
+  }
   for (let left = reader.length(); left > 0; left--) {
     const consumer = reader.string().toString('latin1');
     const seenMs = readTime(reader);
     const activeMs = version >= 3 ? readTime(reader) : seenMs;
     if (activeMs !== NEVER) group.see(consumer, activeMs, true);
     group.see(consumer, seenMs);
-    readEach((id, { deliveredMs, count }) => group.give(id, consumer, deliveredMs, count));
+    yield* readEach((id, { deliveredMs, count }) => group.give(id, consumer, deliveredMs, count));
   }
-  if (version >= 5) readEach((id, { count }) => group.release(id, count));
+  if (version >= 5) yield* readEach((id, { count }) => group.release(id, count));
   if (pending.size > 0) throw new MalformedData('no consumer has a pending entry');
 }
 
@@ -163,25 +184,25 @@ function skipLengths(reader: RdbReader, count: number): void {
   for (let left = count; left > 0; left--) reader.length();
 }
 
-function groupParts(group: Group): Buffer[] {
+function* writeGroup(to: PayloadWriter, group: Group): Work<void> {
   const { entriesRead } = group;
   const consumers = owners(group);
-  return [
-    ...encodeString(Buffer.from(group.name, 'latin1')),
-    idParts(group.lastId),
-    longLength(entriesRead === undefined ? UNKNOWN : BigInt(entriesRead)),
-    encodeLength(group.pending.size),
-    ...Array.from(group.pending, ({ id, consumer, deliveredMs, count }) =>
-      Buffer.concat([Buffer.from(id, 'latin1'), time(consumer ? deliveredMs : 0), longLength(deliveries(count))]),
-    ),
-    encodeLength(consumers.length),
-    ...consumers.flatMap(({ name, seenMs, pending }) => [
-      ...encodeString(Buffer.from(name, 'latin1')),
-      time(seenMs),
-      encodeLength(pending.size),
-      ...Array.from(pending, ({ id }) => Buffer.from(id, 'latin1')),
-    ]),
-  ];
+  to.text(group.name);
+  to.raw(idParts(group.lastId));
+  to.raw(longLength(entriesRead === undefined ? UNKNOWN : BigInt(entriesRead)));
+  to.length(group.pending.size);
+  yield* eachOf(group.pending, ({ id, consumer, deliveredMs, count }) => {
+    to.raw(Buffer.from(id, 'latin1'));
+    to.raw(time(consumer ? deliveredMs : 0));
+    to.raw(longLength(deliveries(count)));
+  });
+  to.length(consumers.length);
+  for (const { name, seenMs, pending } of consumers) {
+    to.text(name);
+    to.raw(time(seenMs));
+    to.length(pending.size);
+    yield* eachOf(pending, ({ id }) => to.raw(Buffer.from(id, 'latin1')));
+  }
 }
 
 /** The consumers of a group. What nobody has belongs to one without a name: Redis 7.0 refuses an entry that nobody has. */
@@ -193,13 +214,6 @@ function owners(group: Group): readonly Pick<Consumer, 'name' | 'seenMs' | 'pend
   return [{ name: '', seenMs: group.consumer('')?.seenMs ?? 0, pending }, ...others];
 }
 
-function elementsIn(words: readonly Buffer[]): Element[] {
-  const { dot } = newWriting();
-  return words.flatMap((value, at) =>
-    at % 2 === 0 ? [] : [{ name: (words[at - 1] as Buffer).toString('latin1'), value, dot, expiryMs: 0 }],
-  );
-}
-
 /** Nobody else has the same name, so no group takes these entries for others. */
 function newWriting(): Writing {
   const dot = { actor: readActor(randomBytes(8), 0), counter: 1 };
@@ -207,7 +221,7 @@ function newWriting(): Writing {
 }
 
 function time(ms: number): Buffer {
-  const bytes = Buffer.alloc(8);
+  const bytes = Buffer.allocUnsafe(8);
   bytes.writeBigUInt64LE(BigInt(ms));
   return bytes;
 }

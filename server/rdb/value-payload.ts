@@ -5,27 +5,38 @@
  *   [243 | what modules have attached to the key] | type u8 | value | footer          as value-types.ts and payload.ts say
  * ```
  */
-import { ARRAY_FORM, encodeArray } from './array-value.js';
+import type { CollectionType, Element } from '../../cluster/version/collection.js';
+import { workNow } from '../collections/work.js';
+import { elementsPayload, streamPayload } from './collection-payload.js';
 import { type ForeignKind, foreignKind, skipKeyMetadata } from './foreign-values.js';
 import { sealed, unsealed } from './payload.js';
 import { MalformedData, RdbReader, TooLong } from './rdb-reader.js';
-import { encodeLength, encodeString } from './rdb-writer.js';
-import { encodeStream } from './stream-value.js';
+import { encodeString } from './rdb-writer.js';
+import { streamOf } from './stream-value.js';
+import type { ValueForm } from './value-form.js';
 import { type RdbValue, readValue, UnknownType, WRITTEN_TYPES } from './value-types.js';
 
 const KEY_METADATA = 243;
 
 /** The payload that `DUMP` answers, for Redis from 7.0 on, and that of an array from 8.8 on. Fields of a hash have no expiry there. */
 export function dumped({ type, words }: RdbValue): Buffer {
-  const parts: Buffer[] = [Buffer.of(WRITTEN_TYPES[type])];
-  if (type === 'stream') return sealed([...parts, ...encodeStream(words)]);
-  if (type === 'array') return sealed([...parts, ...encodeArray(words)], ARRAY_FORM.version);
-  if (type !== 'string') parts.push(encodeLength(type === 'hash' || type === 'zset' ? words.length / 2 : words.length));
-  for (const [at, word] of words.entries()) {
-    if (type === 'zset' && at % 2 === 1) parts.push(word);
-    else parts.push(...encodeString(word));
+  if (type === 'string') return sealed([Buffer.of(WRITTEN_TYPES.string), ...words.flatMap(encodeString)]);
+  return dumpedElements(type, namedIn(type, words));
+}
+
+/** As `dumped`. */
+export function dumpedElements(type: CollectionType, elements: Iterable<Pick<Element, 'name' | 'value'>>): Buffer {
+  return Buffer.concat(
+    workNow(type === 'stream' ? streamPayload(streamOf(elements)) : elementsPayload(type, elements)),
+  );
+}
+
+function* namedIn(type: CollectionType, words: readonly Buffer[]): Generator<Pick<Element, 'name' | 'value'>, void> {
+  // A list has only values, and a set only names.
+  const behind = type === 'list' || type === 'set' ? 0 : 1;
+  for (let at = 0; at < words.length; at += 1 + behind) {
+    yield { name: type === 'list' ? '' : words[at].toString('latin1'), value: words[at + behind] };
   }
-  return sealed(parts);
 }
 
 /** Why a payload can't be restored: its checksum is wrong, it has no valid value, a string is too long, or there is no such type here. */
@@ -38,16 +49,27 @@ export function restored(payload: Buffer, stringBytesMax: number): RdbValue | Pa
   const { bytes, version } = body;
   const reader = new RdbReader(bytes, stringBytesMax);
   try {
-    let type = reader.byte();
-    if (type === KEY_METADATA) {
-      skipKeyMetadata(reader);
-      type = reader.byte();
-    }
-    return foreignKind({ type, version }) ?? readValue(reader, { type, version });
+    const form = formIn(reader, version);
+    return typeof form === 'string' ? form : readValue(reader, form);
   } catch (error) {
-    if (error instanceof TooLong) return 'too long';
-    if (error instanceof UnknownType) return 'unknown type';
-    if (error instanceof MalformedData) return 'data';
-    throw error;
+    return faultOf(error);
   }
+}
+
+/** Reads what stands before the value. */
+export function formIn(reader: RdbReader, version: number): ValueForm | ForeignKind {
+  let type = reader.byte();
+  if (type === KEY_METADATA) {
+    skipKeyMetadata(reader);
+    type = reader.byte();
+  }
+  return foreignKind({ type, version }) ?? { type, version };
+}
+
+/** What reading has thrown. Other errors are thrown again. */
+export function faultOf(error: unknown): PayloadFault {
+  if (error instanceof TooLong) return 'too long';
+  if (error instanceof UnknownType) return 'unknown type';
+  if (error instanceof MalformedData) return 'data';
+  throw error;
 }

@@ -1,9 +1,11 @@
 /** The types of values in RDB files, and how the bytes of most are laid out. */
 import type { CollectionType } from '../../cluster/version/collection.js';
+import { workNow } from '../collections/work.js';
 import { ARRAY_FORM, arrayElements, isArray, skipArray } from './array-value.js';
+import { NameSet } from './name-set.js';
 import { intsetElements, listpackElements, ziplistElements, zipmapElements } from './packed.js';
 import { MalformedData, type RdbReader } from './rdb-reader.js';
-import { readStream, skipStream, streamVersion } from './stream-value.js';
+import { readingStream, skipStream, streamVersion } from './stream-value.js';
 import { isTimedHash, skipTimedHash, timedFields } from './timed-hash.js';
 import type { ValueForm } from './value-form.js';
 
@@ -112,16 +114,20 @@ export function isKnown(form: ValueForm): boolean {
 
 export function readValue(reader: RdbReader, form: ValueForm): RdbValue {
   const version = streamVersion(form);
-  if (version > 0) return { type: 'stream', words: readStream(reader, version) };
+  if (version > 0) {
+    const elements = workNow(readingStream(reader, version)).elements();
+    return { type: 'stream', words: elements.flatMap(({ name, value }) => [Buffer.from(name, 'latin1'), value]) };
+  }
   const type = typeOf(form);
+  const check = new WordCheck(type);
   const words: Buffer[] = [];
   const expiriesMs: number[] = [];
   for (const some of partsOf(reader, form)) {
+    check.take(some.words);
     for (const word of some.words) words.push(word);
     for (const expiryMs of some.expiriesMs ?? []) expiriesMs.push(expiryMs);
   }
-  const fault = faultIn(type, words);
-  if (fault !== undefined) throw new MalformedData(fault);
+  check.end();
   return expiriesMs.some((expiryMs) => expiryMs > 0) ? { type, words, expiriesMs } : { type, words };
 }
 
@@ -173,14 +179,31 @@ function layoutOf(form: ValueForm): Layout {
   return layout;
 }
 
-function faultIn(type: RdbValue['type'], words: readonly Buffer[]): string | undefined {
-  if (words.length === 0) return 'a collection is empty';
-  if (type !== 'hash' && type !== 'zset' && type !== 'array') return undefined;
-  if (words.length % 2 !== 0) return 'an element has no value';
-  const names = new Set(words.filter((_word, at) => at % 2 === 0).map((name) => name.toString('latin1')));
-  if (names.size < words.length / 2) return 'an element is there twice';
-  const isScored = type !== 'zset' || words.every((word, at) => at % 2 === 0 || !Number.isNaN(word.readDoubleLE()));
-  return isScored ? undefined : 'a score is no number';
+/** Looks at the words of a value that is no stream, as `partsOf` gives them. Throws `MalformedData`. */
+export class WordCheck {
+  readonly #type: RdbValue['type'];
+  readonly #names = new NameSet();
+  #isEmpty = true;
+
+  constructor(type: RdbValue['type']) {
+    this.#type = type;
+  }
+
+  take(words: readonly Buffer[]): void {
+    const type = this.#type;
+    this.#isEmpty &&= words.length === 0;
+    if (type !== 'hash' && type !== 'zset' && type !== 'array') return;
+    if (words.length % 2 !== 0) throw new MalformedData('an element has no value');
+    for (let at = 0; at < words.length; at += 2) {
+      if (!this.#names.add(words[at])) throw new MalformedData('an element is there twice');
+      if (type === 'zset' && Number.isNaN(words[at + 1].readDoubleLE()))
+        throw new MalformedData('a score is no number');
+    }
+  }
+
+  end(): void {
+    if (this.#isEmpty) throw new MalformedData('a collection is empty');
+  }
 }
 
 /** Packed scores are texts. */

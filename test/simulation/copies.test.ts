@@ -24,7 +24,12 @@ function copy(story: Story, machine: Machine, from: string, to: string, replaces
     const [source, target] = [from, to].map((key) => within.addressOf(DB, Buffer.from(key)));
     const open = source && within.openKey(source, false);
     if (open === undefined || target === undefined) throw new Error('the source is not there');
-    await new Promise((resolve) => runSteps(copyCollection(within, target, open, replaces), resolve));
+    await new Promise((resolve) =>
+      runSteps(
+        copyCollection(within, target, open, replaces, () => within.runsAlone()),
+        resolve,
+      ),
+    );
   });
 }
 

@@ -58,7 +58,8 @@ export const ROWS_AT_ONCE = 256;
 /** How many changed rows a command writes before others have their turn. */
 export const ROWS_WRITTEN_AT_ONCE = 512;
 /** How many elements of a collection that a transaction makes are written before others have their turn, and how many such steps are under way. */
-export const NEW_ELEMENTS_AT_ONCE = 512;
+export const NEW_ELEMENTS_AT_ONCE = 256;
+export const NEW_IN_RUNS_AT_ONCE = 1_024;
 export const NEW_STEPS_UNDER_WAY_MAX = 4;
 /** How often a step is tried, and how long apart. */
 export const NEW_TRIES_MAX = 4;

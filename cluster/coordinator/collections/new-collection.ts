@@ -24,7 +24,13 @@ import type { KeyMinting } from '../turns/runs-turns.js';
 import { hiddenBy, rowsOf, rowsOfRuns } from './element-rows.js';
 import { ElementRuns } from './element-runs.js';
 import { putWith } from './growth.js';
-import { NEW_AGAIN_MS, NEW_ELEMENTS_AT_ONCE, NEW_STEPS_UNDER_WAY_MAX, NEW_TRIES_MAX } from './limits.js';
+import {
+  NEW_AGAIN_MS,
+  NEW_ELEMENTS_AT_ONCE,
+  NEW_IN_RUNS_AT_ONCE,
+  NEW_STEPS_UNDER_WAY_MAX,
+  NEW_TRIES_MAX,
+} from './limits.js';
 
 const NOT_IN_TIME: Failure = {
   code: 'Overloaded',
@@ -75,7 +81,8 @@ export async function writeNew(
   if (made === undefined) return TOO_MANY_ACTORS;
   let failed: Failure | undefined;
   const underWay = new Set<Promise<void>>();
-  for (const some of inParts(elements, NEW_ELEMENTS_AT_ONCE)) {
+  const sharesRows = joins && ElementRuns.of(type) !== undefined;
+  for (const some of inParts(elements, sharesRows ? NEW_IN_RUNS_AT_ONCE : NEW_ELEMENTS_AT_ONCE)) {
     if (failed !== undefined) break;
     goesOn();
     const changes = new Map(some.map((element) => [element.name, { ...element, dot }]));

@@ -25,15 +25,22 @@ export function newCollectionIn(
   const { databases, smallElementsMax } = node;
   const { address, object: before } = taken;
   if (lent !== undefined || object === null || object === before || newestKind(object) !== COLLECTION) return undefined;
-  const changes = opened === undefined ? NO_CHANGES : opened.changes();
   const [sibling, ...others] = decodeObject(object).siblings;
-  if (sibling === undefined || others.length > 0 || changes === null || opened?.isMissing === true) return undefined;
+  if (sibling === undefined || others.length > 0 || opened?.isMissing === true) return undefined;
+  if (!isPrimary(node, address) || databases.missingAt(elementsOf(address.db)) !== undefined) return undefined;
+  const later = opened?.takeLater();
+  const changes = opened === undefined ? NO_CHANGES : opened.changes();
+  if (changes === null) {
+    if (later !== undefined) opened?.copyLater(later);
+    return undefined;
+  }
   let bytes = sibling.value.length;
   for (const element of changes.values()) bytes += element?.value.length ?? 0;
-  if (elementCount(sibling.value) + changes.size <= smallElementsMax && bytes <= ONE_VALUE_BYTES_MAX) return undefined;
-  if (!isPrimary(node, address) || databases.missingAt(elementsOf(address.db)) !== undefined) return undefined;
+  const isSmall = elementCount(sibling.value) + changes.size <= smallElementsMax && bytes <= ONE_VALUE_BYTES_MAX;
+  if (isSmall && later === undefined) return undefined;
   const { type, clock, elements } = decodeCollection(sibling.value);
-  return { type, clock, expiryMs: opened?.expiryMs ?? keyExpiryMs(sibling), elements: changed(elements, changes) };
+  const expiryMs = opened?.expiryMs ?? keyExpiryMs(sibling);
+  return { type, clock, expiryMs, elements: changed(elements, changes, later ?? []) };
 }
 
 /** Writes it, and leaves the head to the commit. */
@@ -52,7 +59,9 @@ export async function writeAhead(
   return undefined;
 }
 
-function* changed(elements: readonly Element[], changes: Changes): Generator<Element, void> {
+function* changed(elements: readonly Element[], changes: Changes, later: Iterable<Element>): Generator<Element, void> {
   for (const element of elements) if (!changes.has(element.name)) yield element;
   for (const element of changes.values()) if (element !== undefined) yield element;
+  // What was added to their numbers belongs to the key that they come from.
+  for (const { name, value, dot, expiryMs } of later) yield { name, value, dot, expiryMs };
 }

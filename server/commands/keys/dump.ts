@@ -6,9 +6,10 @@ import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { VersionVector } from '../../../cluster/version/object.js';
 import { writeWhole } from '../../collections/whole.js';
-import { dumpedValue, livingValue, newElements } from '../../rdb/stored-value.js';
-import { type PayloadFault, restored } from '../../rdb/value-payload.js';
-import type { RdbValue } from '../../rdb/value-types.js';
+import { type Work, workNow } from '../../collections/work.js';
+import { type RestoredValue, restoring } from '../../rdb/restored-value.js';
+import type { PayloadFault } from '../../rdb/value-payload.js';
+import { WRITTEN_TYPES } from '../../rdb/value-types.js';
 import type { Server } from '../../server.js';
 import { absoluteExpiryMs } from '../arguments/expiry.js';
 import { refusesKey } from '../arguments/key-argument.js';
@@ -17,11 +18,10 @@ import { newArrayFault } from '../arrays/on-array.js';
 import { type CommandRow, type Handler, refuse } from '../command.js';
 import { NOT_AN_INTEGER, refusesFailure, SYNTAX_ERROR } from '../errors.js';
 import { keepsSiblings, readable, shownAt } from '../shown-sibling.js';
-import { getStep, inOneStep, modifyStep, putStep, runSteps, type Steps } from '../steps.js';
+import { getStep, inOneStep, modifyStep, putStep, runSteps, type Steps, workStep } from '../steps.js';
 import { writeBulkOrNull } from '../strings/put-string.js';
-import { getWhole } from '../whole-key.js';
-import { shownOf } from './object.js';
 import { copyCollection } from './put-collection.js';
+import { readDumped } from './read-dumped.js';
 
 const BUSY_KEY = 'BUSYKEY Target key name already exists.';
 /** No error. */
@@ -29,10 +29,11 @@ const RESTORED = '';
 const FREQ_MAX = 255n;
 const FIRST_OPTION = 4;
 const NEVER = 0;
-/** A collection of fewer words takes the place of whatever is there unread. */
-const WORDS_UNREAD_MAX = 512;
+/** A collection of fewer elements takes the place of whatever is there unread. */
+const ELEMENTS_UNREAD_MAX = 512;
+/** The collection in a longer payload is read in steps, while the key is taken. */
+const READ_AT_ONCE_BYTES_MAX = 32 * 1024;
 const NOTHING_SEEN: VersionVector = new Map();
-const NOTHING = Buffer.alloc(0);
 const FAULTS: Readonly<Record<Exclude<PayloadFault, 'too long'>, string>> = {
   footer: 'ERR DUMP payload version or checksum are wrong',
   data: 'ERR Bad data format',
@@ -44,12 +45,11 @@ const dump: Handler = (call) => {
   const { server, slot, connection, args } = call;
   if (refusesKey(call, args[1])) return;
   const address = connection.addressOf(args[1]);
-  getWhole(connection.session, address, (failure, object) => {
+  readDumped(server, connection.session, address, (failure, dumped) => {
     if (refusesFailure(server, slot, failure)) return;
-    const shown = shownOf(server, address, readable(server, object));
-    server.statistics.countLookup(shown !== undefined);
-    slot.readBytes = shown?.value.length ?? 0;
-    writeBulkOrNull(slot, shown && dumpedValue(shown));
+    server.statistics.countLookup(dumped !== undefined);
+    slot.readBytes = dumped?.payload.length ?? 0;
+    writeBulkOrNull(slot, dumped?.payload);
     slot.complete();
   });
 };
@@ -93,18 +93,28 @@ const restore: Handler = (call) => {
     return;
   }
   const address = connection.addressOf(args[1]);
-  const given = restorable(server, args, options);
-  // To read the elements takes longer than most commands, and thousands of payloads may come at once.
-  connection.context.share.note(server.clock.monotonicUs());
-  const steps = (within: Keys): Steps<string | Failure> => restoring(server, within, address, given, options.replaces);
+  const { replaces } = options;
+  const reading = (): Work<Restorable | string> => restorable(server, args, options);
   const answer = (error: string): string | undefined => {
     if (error !== RESTORED) return error;
     slot.out.ok();
     return undefined;
   };
+  if (args[3].length > READ_AT_ONCE_BYTES_MAX && args[3][0] !== WRITTEN_TYPES.string) {
+    function* inSteps(within: Keys): Steps<string | Failure> {
+      const given = yield* workStep(reading());
+      return yield* restoringKey(server, within, address, given, replaces);
+    }
+    inOneStep(call, [{ address, reads: true }], inSteps, answer);
+    return;
+  }
+  const given = workNow(reading());
+  // To read the elements takes longer than most commands, and thousands of payloads may come at once.
+  connection.context.share.note(server.clock.monotonicUs());
+  const steps = (within: Keys): Steps<string | Failure> => restoringKey(server, within, address, given, replaces);
   if (typeof given === 'object' && given.value.type !== 'string') {
     // The elements of a large one get their rows at once if nothing is there, and somebody has to know that.
-    const reads = !options.replaces || given.value.words.length > WORDS_UNREAD_MAX;
+    const reads = !replaces || given.value.count > ELEMENTS_UNREAD_MAX;
     inOneStep(call, [{ address, reads }], steps, answer);
     return;
   }
@@ -118,31 +128,34 @@ const restore: Handler = (call) => {
 };
 
 interface Restorable {
-  readonly value: RdbValue;
+  readonly value: RestoredValue;
   /** Absolute, ms; 0: never. Undefined: it is over, or overflows. */
   readonly expiryMs: number | undefined;
 }
 
 /** What is to be written, or Redis's error. */
-function restorable(server: Server, args: readonly Buffer[], { isAbsolute }: RestoreOptions): Restorable | string {
+function* restorable(
+  server: Server,
+  args: readonly Buffer[],
+  { isAbsolute }: RestoreOptions,
+): Work<Restorable | string> {
   const ttl = parseInt64(args[2]);
   if (ttl === undefined) return NOT_AN_INTEGER;
   if (ttl < 0n) return 'ERR Invalid TTL value, must be >= 0';
   const max = server.config.valueMaxLen;
-  const given = restored(args[3], max);
+  const given = yield* restoring(args[3], max, server.clock.nowMs());
   if (given === 'too long') return `ERR value is longer than ${max} bytes (value-max-len)`;
   if (typeof given === 'string') return FAULTS[given];
   const fault = given.type === 'array' ? newArrayFault(server) : undefined;
   if (fault !== undefined) return fault;
   const nowMs = server.clock.nowMs();
-  const value = livingValue(given, nowMs);
-  if (value === undefined) return { value: given, expiryMs: undefined };
-  if (ttl === 0n) return { value, expiryMs: NEVER };
+  if (given.type !== 'string' && given.isOver) return { value: given, expiryMs: undefined };
+  if (ttl === 0n) return { value: given, expiryMs: NEVER };
   const expiryMs = absoluteExpiryMs(ttl, 'milliseconds', isAbsolute, nowMs);
-  return { value, expiryMs: expiryMs !== undefined && expiryMs > nowMs ? expiryMs : undefined };
+  return { value: given, expiryMs: expiryMs !== undefined && expiryMs > nowMs ? expiryMs : undefined };
 }
 
-function* restoring(
+function* restoringKey(
   server: Server,
   within: Keys,
   address: Address,
@@ -173,17 +186,15 @@ function* write(
   server: Server,
   within: Keys,
   address: Address,
-  value: RdbValue,
+  value: RestoredValue,
   expiryMs: number,
   replaces: boolean,
 ): Steps<boolean | Failure> {
-  const { type } = value;
-  if (type !== 'string') {
-    const source = { type, expiryMs, each: () => newElements(value) };
-    const isWritten = yield* copyCollection(within, address, source, replaces);
+  if (value.type !== 'string') {
+    const isWritten = yield* copyCollection(within, address, { ...value, expiryMs }, replaces, () => true);
     return isWritten ?? { code: 'Refused', reason: 'this node runs no commands on keys' };
   }
-  const [text = NOTHING] = value.words;
+  const { text } = value;
   const context = keepsSiblings(server, address) ? NOTHING_SEEN : undefined;
   if (replaces) {
     const failure = yield* putStep(within, address, context, { tombstone: false, expiryMs, value: text });

@@ -6,7 +6,6 @@ import { siblingCount } from '../../../cluster/version/encoded.js';
 import type { KeySpec } from '../../catalogue/described-command.js';
 import { InFlight } from '../../dump-files/in-flight.js';
 import { expiryCommands, type SentValue } from '../../leave/read-value.js';
-import { dumpedValue, expiringFields } from '../../rdb/stored-value.js';
 import type { Server } from '../../server.js';
 import { refusesKeys } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
@@ -15,9 +14,8 @@ import { failureText, NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
 import { stateOf } from '../key-state.js';
 import { keepsSiblings, readable, shownAt, shownExpiryMs } from '../shown-sibling.js';
 import { askingBy, beginAlone, getEach, inOneStep, modifyStep, type Steps } from '../steps.js';
-import { getWhole } from '../whole-key.js';
-import { shownOf } from './object.js';
 import { MigrationFault, type OtherAddress, OtherServer } from './other-server.js';
+import { readDumped } from './read-dumped.js';
 
 const KEY_AT = 3;
 const FIRST_OPTION = 6;
@@ -146,18 +144,17 @@ type ReadKey = Pick<SentValue, 'value' | 'expiryMs' | 'expiringFields'> & { read
 /** Undefined: there is no such key. Rejects if it can't be read, or can't be another server's. */
 function readFor(server: Server, session: Keys, address: Address): Promise<ReadKey | undefined> {
   return new Promise((resolve, reject) => {
-    getWhole(session, address, (failure, held) => {
+    readDumped(server, session, address, (failure, dumped, held) => {
       if (failure !== undefined) return reject(new MigrationFault(failureText(failure), true));
       const object = readable(server, held);
-      const shown = shownOf(server, address, object);
-      if (object === undefined || shown === undefined) return resolve(undefined);
+      if (object === undefined || dumped === undefined) return resolve(undefined);
       if (keepsSiblings(server, address) && siblingCount(object) > 1) {
         return reject(new MigrationFault(HAS_SIBLINGS, true));
       }
       return resolve({
-        value: dumpedValue(shown),
+        value: dumped.payload,
         expiryMs: shownExpiryMs(object, shownAt(server, address, object)),
-        expiringFields: expiringFields(shown),
+        expiringFields: dumped.expiringFields(),
         state: stateOf(server, address, held),
       });
     });

@@ -3,7 +3,7 @@ import type { Failure } from '../../../cluster/failure.js';
 import { inParts } from '../../../cluster/in-parts.js';
 import type { OpenKey } from '../../../cluster/ports/commands.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import { encodeCollection } from '../../../cluster/version/collection.js';
+import { type Element, encodeCollection } from '../../../cluster/version/collection.js';
 import { functionStep } from '../on-key.js';
 import type { Steps } from '../steps.js';
 
@@ -12,19 +12,21 @@ const FUNCTION = 'restore';
 const WRITTEN = ':1\r\n';
 
 /** How many elements are copied in one step. */
-const COPIED_AT_ONCE = 2_000;
+const COPIED_AT_ONCE = 1_000;
 
 /** Elements, and what belongs to them. */
 type Source = Pick<OpenKey, 'type' | 'expiryMs' | 'each'>;
 
 /**
  * Writes a collection to another key, as `putCollection` would, some elements at a time. Undefined: it has to be read and written whole.
+ * `staysAsItIs`: whether nobody changes the source before the transaction ends. Then most elements go from there straight to their rows.
  */
 export function* copyCollection(
   keys: Keys,
   address: Address,
   source: Source,
   replaces: boolean,
+  staysAsItIs: () => boolean,
 ): Steps<boolean | Failure | undefined> {
   const { type } = source;
   if (type === undefined) return undefined;
@@ -39,19 +41,29 @@ export function* copyCollection(
     source.expiryMs,
     replaces,
   );
-  if (isWritten !== true || first.length < COPIED_AT_ONCE) return isWritten;
+  const second = isWritten === true ? parts.next().value : undefined;
+  if (second === undefined) return isWritten;
   const target = keys.openKey(address, true);
   if (target === undefined) {
     undo?.();
     return undefined;
   }
-  for (const part of parts) {
+  if (staysAsItIs()) {
+    target.copyLater(flat(second, parts));
+    return true;
+  }
+  for (const part of inParts(flat(second, parts), COPIED_AT_ONCE)) {
     yield (answer) => {
       target.copy(part);
       answer(undefined);
     };
   }
   return true;
+}
+
+function* flat(first: readonly Element[], others: Iterable<readonly Element[]>): Generator<Element, void> {
+  yield* first;
+  for (const part of others) yield* part;
 }
 
 /** Writes a collection in place of what the key holds. Returns whether it did: not if `replaces` is false and something is there. */

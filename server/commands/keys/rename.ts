@@ -37,19 +37,22 @@ interface Transfer {
 /** Runs the transfer. `answer` then writes the reply, or returns the text of an error. */
 function run(call: Call, transfer: Transfer, answer: (outcome: Outcome) => string | undefined): void {
   const wanted = [transfer.source, transfer.target].map((address) => ({ address, reads: true }));
-  const { server } = call;
-  inOneStep(call, wanted, (within) => transferred(server, within, transfer), answer);
+  const { server, connection } = call;
+  // Behind a command of `EXEC` or of a script, another one may change the source.
+  const isLast = connection.asksCluster && connection.executing === 0;
+  inOneStep(call, wanted, (within) => transferred(server, within, transfer, isLast), answer);
 }
 
 function* transferred(
   server: Server,
   within: Keys,
   { source, target, replaces, keepsSource }: Transfer,
+  isLast: boolean,
 ): Steps<Outcome | Failure> {
   const isSame = source.db === target.db && source.key === target.key;
   const large = isSame ? undefined : within.openKey(source, false);
   if (large !== undefined && !large.isMissing) {
-    const copied = yield* copyCollection(within, target, large, replaces);
+    const copied = yield* copyCollection(within, target, large, replaces, () => isLast && within.runsAlone());
     if (copied !== undefined) {
       if (typeof copied === 'object') return copied;
       if (!copied) return 'not free';

@@ -1,14 +1,15 @@
 /** The patterns of `SORT`: which key, or field of a hash, belongs to an element. */
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Keys, LongRead } from '../../../cluster/coordinator/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { ObjectBytes } from '../../../cluster/version/codec.js';
+import { newestKind } from '../../../cluster/version/encoded.js';
+import { LARGE } from '../../../cluster/version/kinds.js';
 import { STRING } from '../../collections/key-type.js';
 import { HASH } from '../../collections/keyed.js';
 import type { Server } from '../../server.js';
-import { opened } from '../on-key.js';
+import { type FunctionOfKey, functionSteps, opened } from '../on-key.js';
 import { getEach, type Steps } from '../steps.js';
-import { getWhole } from '../whole-key.js';
 
 /** What stands before and behind the `*`, and perhaps a field. */
 interface Pattern {
@@ -20,35 +21,80 @@ interface Pattern {
 const ELEMENT_ITSELF = '#';
 /** Between a key and its field, if something follows. */
 const ARROW = '->';
+const READ: LongRead = { isNext: false, isShared: true };
+/** How many elements are looked up together. */
+const ELEMENTS_AT_ONCE = 1_000;
 
-/** The values of each pattern in turn, for all elements. Undefined: there is none. All are binary strings. */
+type Found = readonly (string | undefined)[];
+
+/** For each element in turn, the values of all patterns. Undefined: there is none. All are binary strings. */
 export function* lookUp(
   server: Server,
   keys: Keys,
   db: number,
   elements: readonly string[],
   patterns: readonly Buffer[],
-): Steps<Failure | readonly (readonly (string | undefined)[])[]> {
-  const wanted = new Map<Address, Pattern>();
-  const columns = patterns.map((bytes) => {
-    const text = bytes.toString('latin1');
-    const pattern = patternOf(text);
-    return elements.map((element) => {
-      if (text === ELEMENT_ITSELF || pattern === undefined) return text === ELEMENT_ITSELF ? element : undefined;
-      const name = pattern.before + element + pattern.behind;
-      const address = keys.addressOf(db, Buffer.from(name, 'latin1'));
-      wanted.set(address, pattern);
-      return address;
-    });
-  });
-  const found = new Map<Address, string | undefined>();
-  const take = (address: Address, object: ObjectBytes | undefined): boolean => {
-    found.set(address, valueIn(server, address, object, wanted.get(address)?.field));
+): Steps<Failure | Found> {
+  const texts = patterns.map((bytes) => bytes.toString('latin1'));
+  const values: (string | undefined)[] = [];
+  // A transaction begins anew with the keys that it lacks: it should hear of all.
+  const size = keys.missing === undefined ? ELEMENTS_AT_ONCE : elements.length;
+  for (let at = 0; at < elements.length; at += size) {
+    const found = yield* lookUpSome(server, keys, db, elements.slice(at, at + size), texts);
+    if ('code' in found) return found;
+    for (const value of found) values.push(value);
+    yield (answer) => answer(undefined);
+  }
+  return values;
+}
+
+function* lookUpSome(
+  server: Server,
+  keys: Keys,
+  db: number,
+  elements: readonly string[],
+  texts: readonly string[],
+): Steps<Failure | Found> {
+  const patterns = texts.map(patternOf);
+  const values: (string | undefined)[] = [];
+  const wanted = new Map<Address, { readonly place: number; readonly field: string | undefined }>();
+  for (const element of elements) {
+    for (const [at, pattern] of patterns.entries()) {
+      if (pattern !== undefined) {
+        const address = keys.addressOf(db, Buffer.from(pattern.before + element + pattern.behind, 'latin1'));
+        wanted.set(address, { place: values.length, field: pattern.field });
+      }
+      values.push(texts[at] === ELEMENT_ITSELF ? element : undefined);
+    }
+  }
+  const inLarge: { readonly place: number; readonly asked: FunctionOfKey }[] = [];
+  const failure = yield* getEach(keys, [...wanted.keys()], (address, object) => {
+    const { place = 0, field } = wanted.get(address) ?? {};
+    const isLarge = object !== undefined && newestKind(object) === LARGE;
+    if (isLarge && field !== undefined) inLarge.push({ place, asked: [address, ['hget', address.key, field]] });
+    else values[place] = valueIn(server, address, object, field);
     return true;
-  };
-  const failure = yield* getEach(keys, [...wanted.keys()], take, getWhole);
+  });
   if (failure !== undefined) return failure;
-  return columns.map((column) => column.map((value) => (typeof value === 'object' ? found.get(value) : value)));
+  const replies = yield* functionSteps(
+    keys,
+    inLarge.map(({ asked }) => asked),
+    2,
+    READ,
+  );
+  for (const [at, reply] of replies.entries()) {
+    if ('code' in reply) return reply;
+    const value = 'error' in reply ? undefined : textIn(reply);
+    server.statistics.countLookup(value !== undefined);
+    values[inLarge[at].place] = value;
+  }
+  return values;
+}
+
+/** Of a string in RESP2. Undefined: it is null. */
+function textIn(reply: Buffer): string | undefined {
+  const start = reply.indexOf('\n') + 1;
+  return start === reply.length ? undefined : reply.toString('latin1', start, reply.length - 2);
 }
 
 /** Undefined: it has no `*`, and so no key. */

@@ -2,32 +2,24 @@
  * `SORT` and `SORT_RO`: the elements of a list, a set or a sorted set in an order, which other keys may decide. With `STORE` it is one step.
  * Otherwise the other keys are read one after the other, while others may change them.
  */
-import { WRONG_TYPE } from '../../../cluster/coordinator/changes/held.js';
 import type { Keys } from '../../../cluster/coordinator/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { ObjectBytes } from '../../../cluster/version/codec.js';
 import { mayReadAllKeys } from '../../acl/permission.js';
-import { LIST } from '../../collections/list.js';
-import { SET } from '../../collections/member-set.js';
-import { SORTED_SET } from '../../collections/sorted-set.js';
-import type { ReplySlot } from '../../net/reply-line.js';
+import { eachOf, mapped, type Work } from '../../collections/work.js';
+import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { Server } from '../../server.js';
 import { refusesKey } from '../arguments/key-argument.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
 import { refusesFailure } from '../errors.js';
-import { type ErrorText, opened, replaceStep } from '../on-key.js';
-import { shownType } from '../shown-sibling.js';
-import { beginAlone, getStep, inOneStep, runSteps, type Steps } from '../steps.js';
+import { replyStep } from '../long-reply.js';
+import type { ErrorText } from '../on-key.js';
+import { AS_LIST, replaceStep } from '../replace-key.js';
+import { beginAlone, inOneStep, runSteps, type Steps, workStep } from '../steps.js';
 import { parseSort, type SortArguments, storePosition } from './sort-arguments.js';
-import { inOrderOf } from './sort-order.js';
+import { orderOf } from './sort-order.js';
 import { lookUp } from './sort-pattern.js';
-
-interface Sorted {
-  readonly isSet: boolean;
-  /** Binary strings, in the order of the type. */
-  readonly elements: readonly string[];
-}
+import { readUnsorted } from './sort-source.js';
 
 /** What `SORT` gives: undefined where a pattern leads to nothing. */
 type Results = readonly (string | undefined)[];
@@ -50,7 +42,7 @@ function sorting(mayStore: boolean): Handler {
     const target = asked.target && connection.addressOf(asked.target);
     const begin = (): void => {
       if (target !== undefined) store(call, source, target, asked);
-      else runSteps(sorted(server, session, source, asked, isScript), (results) => answer(server, slot, results));
+      else show({ server, slot }, sorted(server, session, source, asked, isScript), asksCluster);
     };
     const hasPatterns = asked.gets.length > 0 || (asked.by !== undefined && !asked.isUnsorted);
     // Nobody knows yet which keys it reads. What the client writes behind it must not be seen.
@@ -59,19 +51,30 @@ function sorting(mayStore: boolean): Handler {
   };
 }
 
-function answer(server: Server, slot: ReplySlot, results: Results | Failure | ErrorText): void {
-  if ('error' in results) {
-    refuse(server, slot, results.error);
-  } else if ('code' in results) {
-    refusesFailure(server, slot, results);
-  } else {
-    slot.out.array(results.length);
-    for (const value of results) {
-      if (value === undefined) slot.out.nullBulk();
-      else slot.out.bulk(Buffer.from(value, 'latin1'));
-    }
-    slot.complete();
+function show(
+  call: Pick<Call, 'server' | 'slot'>,
+  finding: Steps<Results | Failure | ErrorText>,
+  mayPause: boolean,
+): void {
+  const { server, slot } = call;
+  function* steps(): Steps<(() => void) | Failure | ErrorText> {
+    const results = yield* finding;
+    if ('error' in results || 'code' in results) return results;
+    return yield* replyStep(slot, results.length, (out) => writeResults(out, results));
   }
+  const answer = (reply: (() => void) | Failure | ErrorText): void => {
+    if (typeof reply === 'function') {
+      reply();
+      slot.complete();
+    } else if ('error' in reply) refuse(server, slot, reply.error);
+    else refusesFailure(server, slot, reply);
+  };
+  runSteps(steps(), answer, mayPause ? { clock: server.clock, goesOn: () => true } : undefined);
+}
+
+function writeResults(out: ReplyBuffer, results: Results): Work<void> {
+  out.array(results.length);
+  return eachOf(results, (value) => (value === undefined ? out.nullBulk() : out.bulk(Buffer.from(value, 'latin1'))));
 }
 
 function store(call: Call, source: Address, target: Address, asked: SortArguments): void {
@@ -99,9 +102,8 @@ function* stored(
   const results = yield* sorted(server, within, source, asked, true);
   if ('error' in results) return results.error;
   if ('code' in results) return results;
-  const values = results.map((value) => value ?? '');
-  const failed = yield* replaceStep(within, target, 'rpush', values);
-  if (failed === undefined) return values.length;
+  const failed = yield* replaceStep(within, target, AS_LIST, results);
+  if (failed === undefined) return results.length;
   return 'error' in failed ? failed.error : failed;
 }
 
@@ -113,49 +115,26 @@ function* sorted(
   asked: SortArguments,
   ordersSets: boolean,
 ): Steps<Results | Failure | ErrorText> {
-  const { failure, object } = yield* getStep(keys, source);
-  if (failure !== undefined) return failure;
-  const held = heldBy(server, source, object);
-  if (held === undefined) return { error: WRONG_TYPE };
+  const held = yield* readUnsorted(server, keys, source);
+  if (!('elements' in held)) return held;
   const { isSet, elements } = held;
   server.statistics.countLookup(elements.length > 0);
   const { gets, start, count, isDescending, isUnsorted } = asked;
-  let ordered: readonly string[] | undefined;
+  let order: readonly number[] | undefined;
   if (isUnsorted && isSet && ordersSets) {
-    ordered = inOrderOf(elements, elements, true, isDescending);
+    order = yield* workStep(orderOf(elements, elements, true, isDescending));
   } else if (isUnsorted) {
-    ordered = isDescending && !isSet ? elements.toReversed() : elements;
+    const isBack = isDescending && !isSet;
+    order = yield* workStep(mapped(elements.keys(), (place) => (isBack ? elements.length - 1 - place : place)));
   } else {
-    const weights = asked.by === undefined ? [elements] : yield* lookUp(server, keys, source.db, elements, [asked.by]);
+    const weights = asked.by === undefined ? elements : yield* lookUp(server, keys, source.db, elements, [asked.by]);
     if ('code' in weights) return weights;
-    ordered = inOrderOf(elements, weights[0] ?? [], asked.isAlphabetic, isDescending);
+    order = yield* workStep(orderOf(elements, weights, asked.isAlphabetic, isDescending));
   }
-  if (ordered === undefined) return { error: "ERR One or more scores can't be converted into double" };
-  const chosen = ordered.slice(start, count < 0 ? undefined : start + count);
-  if (gets.length === 0) return chosen;
-  const columns = yield* lookUp(server, keys, source.db, chosen, gets);
-  return 'code' in columns ? columns : chosen.flatMap((_, row) => columns.map((column) => column[row]));
-}
-
-/** Undefined: it is of another type. */
-function heldBy(server: Server, address: Address, object: ObjectBytes | undefined): Sorted | undefined {
-  const type = shownType(server, address, object);
-  switch (type) {
-    case undefined:
-      return { isSet: false, elements: [] };
-    case 'list': {
-      const values = opened(server, address, object, LIST)?.from(0) ?? [];
-      return { isSet: false, elements: Array.from(values, (value) => value.toString('latin1')) };
-    }
-    case 'set':
-      return { isSet: true, elements: [...(opened(server, address, object, SET)?.names() ?? [])] };
-    case 'zset': {
-      const members = opened(server, address, object, SORTED_SET)?.from(0) ?? [];
-      return { isSet: false, elements: Array.from(members, ({ name }) => name) };
-    }
-    default:
-      return undefined;
-  }
+  if (order === undefined) return { error: "ERR One or more scores can't be converted into double" };
+  const places = order.slice(start, count < 0 ? undefined : start + count);
+  const chosen = yield* workStep(mapped(places, (place) => elements[place]));
+  return gets.length === 0 ? chosen : yield* lookUp(server, keys, source.db, chosen, gets);
 }
 
 const SOURCE = { first: 1, last: 1, step: 1, flags: ['RO', 'access'] } as const;

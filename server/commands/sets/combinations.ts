@@ -6,19 +6,23 @@ import type { Address } from '../../../cluster/ring/address.js';
 import { newestKind } from '../../../cluster/version/encoded.js';
 import { LARGE } from '../../../cluster/version/kinds.js';
 import { type MemberSet, SET } from '../../collections/member-set.js';
-import { type Work, workNow } from '../../collections/work.js';
+import { eachOf, type Work, workNow } from '../../collections/work.js';
+import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { Server } from '../../server.js';
 import { refusesKeys } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
 import { SYNTAX_ERROR } from '../errors.js';
 import { Gather } from '../gather.js';
-import { opened, openStep, readable, replaceStep } from '../on-key.js';
+import { replyStep } from '../long-reply.js';
+import { opened, openStep, readable } from '../on-key.js';
+import { AS_MEMBERS, replaceStep } from '../replace-key.js';
 import { inOneStep, type Steps, workStep } from '../steps.js';
 import { difference, intersection, union } from './set-algebra.js';
 import { writeMembers } from './write-members.js';
 
 type Combine = (sets: readonly MemberSet[]) => Work<readonly string[]>;
+type Write = (out: ReplyBuffer, members: readonly string[]) => Work<void>;
 
 const READABLE_SET = readable(SET);
 
@@ -26,20 +30,15 @@ const READABLE_SET = readable(SET);
  * Combines the sets under these keys, and has `write` write the reply. Large ones are not read, but used where they are open, in one step: others have
  * their turn meanwhile.
  */
-function combineRead(
-  call: Call,
-  keys: readonly Buffer[],
-  combine: Combine,
-  write: (members: readonly string[]) => void,
-): void {
-  const { server, connection } = call;
+function combineRead(call: Call, keys: readonly Buffer[], combine: Combine, write: Write): void {
+  const { server, slot, connection } = call;
   const { db, session } = connection;
   const addresses = keys.map((key) => session.addressOf(db, key));
   let areLarge = false;
   const found = (sets: readonly (MemberSet | undefined)[]) => sets.filter((set) => set !== undefined);
   const answer = (sets: readonly (MemberSet | undefined)[]): boolean => {
     if (areLarge) combineInOneStep(call, addresses, combine, write);
-    else write(workNow(combine(found(sets))));
+    else workNow(write(slot.out, workNow(combine(found(sets)))));
     return !areLarge;
   };
   const gather = new Gather<MemberSet>(call, keys.length, answer, (sets) =>
@@ -56,32 +55,27 @@ function combineRead(
   });
 }
 
-function combineInOneStep(
-  call: Call,
-  addresses: readonly Address[],
-  combine: Combine,
-  write: (members: readonly string[]) => void,
-): void {
-  let members: readonly string[] = [];
+function combineInOneStep(call: Call, addresses: readonly Address[], combine: Combine, write: Write): void {
+  let reply = (): void => undefined;
   function* steps(within: Keys): Steps<number | string | Failure> {
     const sets = yield* openSets(call.server, within, addresses);
     if (!Array.isArray(sets)) return sets;
-    members = yield* workStep(combine(sets));
+    const members = yield* workStep(combine(sets));
+    reply = yield* replyStep(call.slot, members.length, (out) => write(out, members));
     return members.length;
   }
   const wanted = addresses.map((address) => ({ address, reads: true }));
   inOneStep<number | string>(call, wanted, steps, (result) => {
     if (typeof result === 'string') return result;
-    write(members);
+    reply();
     return undefined;
   });
 }
 
 function answered(combine: Combine): Handler {
   return (call) => {
-    const { slot, args } = call;
     if (refusesKeys(call, 1)) return;
-    combineRead(call, args.slice(1), combine, (members) => workNow(writeMembers(slot.out, members)));
+    combineRead(call, call.args.slice(1), combine, writeMembers);
   };
 }
 
@@ -92,8 +86,12 @@ const interCard: Handler = (call) => {
   if (refusesKeys(call, 2)) return;
   const { keys, countMax } = asked;
   const upTo: Combine = (sets) => intersection(sets, countMax);
-  combineRead(call, args.slice(2, 2 + keys), upTo, ({ length }) => slot.out.integer(length));
+  combineRead(call, args.slice(2, 2 + keys), upTo, writeCount);
 };
+
+function writeCount(out: ReplyBuffer, { length }: readonly string[]): Work<void> {
+  return eachOf([length], (count) => out.integer(count));
+}
 
 /** How many keys there are, and up to which number to count; or the error. */
 function parseInterCard(args: readonly Buffer[]): { readonly keys: number; readonly countMax: number } | string {
@@ -155,7 +153,7 @@ function* store(
   const sets = yield* openSets(server, within, sources);
   if (!Array.isArray(sets)) return sets;
   const members = yield* workStep(combine(sets));
-  const failed = yield* replaceStep(within, target, 'sadd', members);
+  const failed = yield* replaceStep(within, target, AS_MEMBERS, members);
   if (failed === undefined) return members.length;
   return 'error' in failed ? failed.error : failed;
 }

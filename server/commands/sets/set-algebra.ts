@@ -2,6 +2,9 @@
 import { inOrder, type MemberSet } from '../../collections/member-set.js';
 import { ITEMS_A_STEP, type Work } from '../../collections/work.js';
 
+/** So many long sets of a union are asked whether they have a member. */
+const LONG_SOURCES_MAX = 8;
+
 /** The members of all sets: at most `countMax`. */
 export function* intersection(
   sets: readonly MemberSet[],
@@ -20,15 +23,23 @@ export function* intersection(
 
 /** The members of any of the sets. */
 export function* union(sets: readonly MemberSet[]): Work<readonly string[]> {
-  const members = new Set<string>();
+  const members: string[] = [];
+  // A `Set` that grows moves all its items at once. So it only has those of short sets, and long ones are asked.
+  const ofShort = new Set<string>();
+  const long: MemberSet[] = [];
   let count = 0;
   for (const set of sets) {
+    const isLong = set.size > ITEMS_A_STEP && long.length < LONG_SOURCES_MAX;
     for (const member of set.names()) {
-      members.add(member);
+      if (!ofShort.has(member) && !long.some((other) => other.has(member))) {
+        members.push(member);
+        if (!isLong) ofShort.add(member);
+      }
       if (++count % ITEMS_A_STEP === 0) yield;
     }
+    if (isLong) long.push(set);
   }
-  return inOrder([...members]);
+  return inOrder(members);
 }
 
 /** The members of the first set that are in no other. */

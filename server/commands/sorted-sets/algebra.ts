@@ -1,6 +1,9 @@
 /** What several sets have in common, together, and apart, with the scores that follow from theirs. */
 import type { Member } from '../../collections/sorted-set.js';
-import { ITEMS_A_STEP, type Work } from '../../collections/work.js';
+import { eachOf, ITEMS_A_STEP, type Work } from '../../collections/work.js';
+
+/** So many long sources of a union are asked for the score of a member. */
+const LONG_SOURCES_MAX = 8;
 
 /** A sorted set, or a plain set, whose members have the score 1. */
 export interface Scores {
@@ -32,9 +35,12 @@ export const AGGREGATES: Readonly<Record<string, Aggregate>> = {
 
 /** In no order. */
 export function* union(sources: readonly Source[], aggregate: Aggregate): Work<readonly Member[]> {
+  const rising = smallestFirst(sources);
+  // A `Map` that grows moves all its items at once. So it only has the members of short sources, and long ones are asked.
+  const long = rising.slice(-LONG_SOURCES_MAX).filter(({ scores }) => scores.size > ITEMS_A_STEP);
   const found = new Map<string, number>();
   let count = 0;
-  for (const { scores, weight } of smallestFirst(sources)) {
+  for (const { scores, weight } of rising.slice(0, rising.length - long.length)) {
     for (const name of scores.names()) {
       const score = orZero(weighted(scores, name, weight));
       const other = found.get(name);
@@ -43,9 +49,21 @@ export function* union(sources: readonly Source[], aggregate: Aggregate): Work<r
     }
   }
   const members: Member[] = [];
-  for (const [name, score] of found) {
+  const add = (name: string, first: number, later: readonly Source[]): void => {
+    let score = first;
+    for (const { scores, weight } of later) {
+      const other = scores.score(name);
+      if (other !== undefined) score = aggregate(score, orZero(other * weight));
+    }
     members.push({ name, score });
-    if (members.length % ITEMS_A_STEP === 0) yield;
+  };
+  yield* eachOf(found, ([name, score]) => add(name, score, long));
+  for (const [place, { scores, weight }] of long.entries()) {
+    const [earlier, later] = [long.slice(0, place), long.slice(place + 1)];
+    yield* eachOf(scores.names(), (name) => {
+      if (found.has(name) || earlier.some((other) => other.scores.score(name) !== undefined)) return;
+      add(name, orZero(weighted(scores, name, weight)), later);
+    });
   }
   return members;
 }

@@ -5,12 +5,13 @@ import type { KeySpec } from '../../catalogue/described-command.js';
 import { type MemberSet, SET } from '../../collections/member-set.js';
 import { sorted } from '../../collections/sorted.js';
 import { inOrderOfScores, type Member, SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
-import { type Work, workNow } from '../../collections/work.js';
+import type { Work } from '../../collections/work.js';
 import { parseDouble } from '../arguments/double.js';
 import { refusesKeys } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type CommandRow, type Handler, refuse } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { replyStep } from '../long-reply.js';
 import { openStep, type Readable } from '../on-key.js';
 import { inOneStep, type Steps, workStep } from '../steps.js';
 import { AGGREGATES, type Aggregate, difference, intersection, type Scores, type Source, union } from './algebra.js';
@@ -108,7 +109,7 @@ function combined(combine: Combine, ending: Ending): Handler {
     const options = readOptions(args.slice(from + keys), keys, combine === difference, ending);
     const sources = args.slice(from, from + keys).map((key) => connection.addressOf(key));
     const target = ending === 'stored' ? connection.addressOf(args[1]) : undefined;
-    let found: readonly Member[] = [];
+    let reply: (() => void) | undefined;
     function* steps(within: Keys): Steps<number | string | Failure> {
       const read: Scores[] = [];
       for (const address of sources) {
@@ -123,16 +124,18 @@ function combined(combine: Combine, ending: Ending): Handler {
         scores: options.counts ? counted(scores) : scores,
         weight: options.weights[index] ?? 1,
       }));
-      found = yield* workStep(combine(given, options));
-      if (ending === 'shown') found = yield* workStep(sorted(found, inOrderOfScores));
+      const found = yield* workStep(combine(given, options));
+      if (ending === 'shown') {
+        const members = yield* workStep(sorted(found, inOrderOfScores));
+        reply = yield* replyStep(slot, members.length, (out) => writeMembers(out, members, options.showsScores));
+      }
       return target === undefined ? found.length : yield* storeStep(within, target, found);
     }
     const wanted = [...(target === undefined ? [] : [target]), ...sources].map((address) => ({ address, reads: true }));
     inOneStep(call, wanted, steps, (result) => {
       if (typeof result === 'string') return result;
-      if (ending === 'shown')
-        workNow(writeMembers(slot.out, found, typeof options !== 'string' && options.showsScores));
-      else slot.out.integer(result);
+      if (reply === undefined) slot.out.integer(result);
+      else reply();
       return undefined;
     });
   };

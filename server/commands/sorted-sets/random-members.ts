@@ -1,5 +1,6 @@
 import { replyFault } from '../../collections/reply-fault.js';
 import type { Member, SortedSet } from '../../collections/sorted-set.js';
+import { workNow } from '../../collections/work.js';
 import { type Draw, readDraw } from '../arguments/draw-arguments.js';
 import type { CommandRow } from '../command.js';
 import { onMembers } from './on-members.js';
@@ -9,7 +10,7 @@ import { writeMembers } from './write-members.js';
 function drawn(members: SortedSet, count: number): readonly Member[] {
   const { size } = members;
   // As in Redis, the last one first.
-  if (count >= size) return membersOf(members, { rank: size - 1, count: size, isBack: true });
+  if (count >= size) return workNow(membersOf(members, { rank: size - 1, count: size, isBack: true }));
   const ranks =
     count < 0 ? Array.from({ length: size === 0 ? 0 : -count }, () => lot(size)) : differentRanks(size, count);
   return Array.from(ranks, (rank) => members.at(rank)).filter((member) => member !== undefined);

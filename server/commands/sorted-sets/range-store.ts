@@ -4,7 +4,7 @@ import { SORTED_SET } from '../../collections/sorted-set.js';
 import { refusesKey } from '../arguments/key-argument.js';
 import { type CommandRow, type Handler, refuse } from '../command.js';
 import { openStep, readable } from '../on-key.js';
-import { inOneStep, type Steps } from '../steps.js';
+import { inOneStep, type Steps, workStep } from '../steps.js';
 import { readRange } from './range-arguments.js';
 import { membersOf } from './sections.js';
 import { storeStep } from './storing.js';
@@ -21,7 +21,7 @@ const store: Handler = (call) => {
     const members = yield* openStep(server, within, source, readable(SORTED_SET));
     if ('error' in members) return members.error;
     if ('code' in members) return members;
-    return yield* storeStep(within, target, membersOf(members, section(members)));
+    return yield* storeStep(within, target, yield* workStep(membersOf(members, section(members))));
   }
   const wanted = [target, source].map((address) => ({ address, reads: true }));
   inOneStep(call, wanted, stored, (result) => {

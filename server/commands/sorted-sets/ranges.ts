@@ -19,7 +19,7 @@ function rangeRow(row: Named, form: RangeForm): CommandRow {
     complexity: `${COST} returned.`,
     read: (args) => readRange(args, form),
     *run(members, { out }, { section, showsScores }) {
-      yield* writeMembers(out, membersOf(members, section(members)), showsScores);
+      yield* writeMembers(out, yield* membersOf(members, section(members)), showsScores);
       return undefined;
     },
   });

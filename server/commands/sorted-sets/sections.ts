@@ -1,5 +1,7 @@
 /** Members of a sorted set that follow each other, in its order or back. */
+
 import type { Member, SortedSet } from '../../collections/sorted-set.js';
+import { ITEMS_A_STEP, type Work } from '../../collections/work.js';
 
 export interface Section {
   /** Of the first member. */
@@ -58,12 +60,13 @@ function walkedSection(members: SortedSet, bounds: Bounds, isBack: boolean, { of
   return { rank: isBack ? size - 1 - from : from, count: Math.max(0, (to < 0 ? size : to) - from), isBack };
 }
 
-export function membersOf(members: SortedSet, { rank, count, isBack }: Section): readonly Member[] {
+export function* membersOf(members: SortedSet, { rank, count, isBack }: Section): Work<readonly Member[]> {
   const found: Member[] = [];
   if (count === 0) return found;
   for (const member of members.from(rank, isBack)) {
     found.push(member);
     if (found.length === count) break;
+    if (found.length % ITEMS_A_STEP === 0) yield;
   }
   return found;
 }

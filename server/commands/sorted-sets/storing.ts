@@ -2,12 +2,23 @@
 import type { Keys } from '../../../cluster/coordinator/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import { newElement } from '../../collections/new-element.js';
 import type { Member } from '../../collections/sorted-set.js';
-import { functionStep } from '../on-key.js';
-import { modifyStep, type Steps } from '../steps.js';
+import { type Adding, replaceStep } from '../replace-key.js';
+import type { Steps } from '../steps.js';
 
-/** How many members are written with one request. */
-const MEMBERS_A_STEP = 2_000;
+const SCORE_BYTES = 8;
+
+const AS_SCORED: Adding<Member> = {
+  command: 'zadd',
+  words: ({ name, score }) => [String(score), name],
+  element({ name, score }) {
+    const value = Buffer.allocUnsafe(SCORE_BYTES);
+    // There is no -0.
+    value.writeDoubleLE(score + 0);
+    return newElement(name, value);
+  },
+};
 
 /** Replaces whatever the key holds by these members, or deletes it if there are none. Returns their number, or the text of an error. */
 export function* storeStep(
@@ -15,14 +26,7 @@ export function* storeStep(
   target: Address,
   members: readonly Member[],
 ): Steps<number | string | Failure> {
-  const { failure } = yield* modifyStep(within, target, { kind: 'delete', context: undefined });
-  if (failure !== undefined) return failure;
-  for (let from = 0; from < members.length; from += MEMBERS_A_STEP) {
-    const some = members.slice(from, from + MEMBERS_A_STEP);
-    const pairs = some.flatMap(({ name, score }) => [String(score), name]);
-    const added = yield* functionStep(within, target, ['zadd', target.key, ...pairs]);
-    if ('error' in added) return added.error;
-    if ('code' in added) return added;
-  }
-  return members.length;
+  const failed = yield* replaceStep(within, target, AS_SCORED, members);
+  if (failed === undefined) return members.length;
+  return 'error' in failed ? failed.error : failed;
 }

@@ -1,0 +1,39 @@
+/** Reads a key as `DUMP` and `MIGRATE` give it. */
+import { ANSWER_PIECE_BYTES } from '../../../cluster/coordinator/collections/limits.js';
+import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Failure } from '../../../cluster/failure.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import type { ObjectBytes } from '../../../cluster/version/codec.js';
+import { DUMPED, type DumpedKey, decodeDumped } from '../../collections/dumped-key.js';
+import { dumpedValue, expiringFields, type StoredValue } from '../../rdb/stored-value.js';
+import type { Server } from '../../server.js';
+import { readable } from '../shown-sibling.js';
+import { getLarge } from '../whole-key.js';
+import { shownOf } from './object.js';
+
+/**
+ * The payload of a large collection is made where that is open, in steps. `done` gets the key's own row too, and may be called during this call.
+ * What it gets is good for that turn; the payload for longer.
+ */
+export function readDumped(
+  server: Server,
+  keys: Keys,
+  address: Address,
+  done: (failure: Failure | undefined, dumped: DumpedKey | undefined, object: ObjectBytes | undefined) => void,
+): void {
+  getLarge(keys, address, 'dump', (failure, object, answer) => {
+    if (answer?.[0] === DUMPED) return done(undefined, decodeDumped(keptOf(answer)), object);
+    // A node of an earlier release answers with all elements.
+    const stored = answer ? { value: answer, isCollection: true } : shownOf(server, address, readable(server, object));
+    done(failure, stored && dumpedOf(stored), object);
+  });
+}
+
+function dumpedOf(stored: StoredValue): DumpedKey {
+  return { payload: dumpedValue(stored), expiringFields: () => expiringFields(stored) };
+}
+
+/** Short answers are in memory that is used again. */
+function keptOf(answer: Buffer): Buffer {
+  return answer.length > ANSWER_PIECE_BYTES ? answer : Buffer.from(answer);
+}
