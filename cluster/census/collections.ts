@@ -22,6 +22,12 @@ export interface Summary {
   readonly sum: number;
 }
 
+/** Rows that are hidden for good and wait for the sweep, and about how many bytes they take. */
+export interface HiddenRows {
+  readonly rows: number;
+  readonly bytes: number;
+}
+
 /** More rows are not remembered one by one. */
 const CHANGED_MAX = 10_000;
 const UNCOUNTED = 0;
@@ -107,9 +113,17 @@ class Collection implements Span {
   readonly reads = new Set<CollectionRead>();
   /** Gets the names of the rows that change. */
   changed: Set<string> | undefined;
+  /** The living rows that were written or found since the start, and their bytes. */
+  weighed = 0;
+  weighedBytes = 0;
 
   constructor(flushes: number) {
     this.flushes = flushes;
+  }
+
+  /** About how many bytes so many of its rows take. */
+  bytesOf(rows: number): number {
+    return this.weighed === 0 ? 0 : (rows * this.weighedBytes) / this.weighed;
   }
 }
 
@@ -145,6 +159,8 @@ export class Collections {
   #emptied = new Map<string, Address>();
   /** What the last call of `takeEmptied` has given. */
   #taken: readonly Address[] = [];
+  /** Those that may have hidden rows, each with its database. */
+  readonly #hiding = new Map<Collection, number>();
 
   constructor(partitionCount: number) {
     this.#collections = new Array(partitionCount).fill(undefined);
@@ -176,6 +192,7 @@ export class Collections {
     const isMore = covers(hidden, before);
     if (isMore && covers(before, hidden)) return;
     collection.hidden = hidden;
+    this.#hiding.set(collection, owner.db);
     const flushes = this.#flushesOf(owner);
     const known = shown.summary(flushes);
     const hidesNoOther = [...oldest].every(([actor, counter]) => !hasSeen(hidden, { actor, counter }));
@@ -199,6 +216,30 @@ export class Collections {
       collection.shown = ahead.tally;
       oldest.set(ahead.dot.actor, ahead.dot.counter);
     }
+  }
+
+  /** About how many bytes the rows take that are not hidden. */
+  bytesOf(owner: Address): number {
+    const collection = this.#collections[owner.partition]?.get(owner.name);
+    return collection?.bytesOf(this.summary(owner)?.count ?? this.count(owner) ?? 0) ?? 0;
+  }
+
+  /** Those of all collections, as far as they are counted. */
+  hiddenRows(): HiddenRows {
+    let [rows, bytes] = [0, 0];
+    for (const [collection, db] of this.#hiding) {
+      const flushes = this.#flushesOf({ db });
+      const all = collection.all.count(flushes);
+      const shown = collection.shown.count(flushes);
+      if (all !== undefined && shown === undefined) continue;
+      const hidden = (all ?? 0) - (shown ?? 0) - (collection.ahead?.tally.count(flushes) ?? 0);
+      if (hidden <= 0) this.#hiding.delete(collection);
+      else {
+        rows += hidden;
+        bytes += collection.bytesOf(hidden);
+      }
+    }
+    return { rows, bytes };
   }
 
   owners(): Address[] {
@@ -231,10 +272,14 @@ export class Collections {
     return this.#collections[owner.partition]?.get(owner.name)?.clock ?? new Map();
   }
 
-  /** An element was written. `lives`: it was not deleted. */
-  wrote(element: Pick<Address, 'partition'> & KeyMark, dot: Dot, lives: boolean): void {
+  /** An element was written. `lives`: it was not deleted. `bytes`: what its row takes, if it has just come. */
+  wrote(element: Pick<Address, 'partition'> & KeyMark, dot: Dot, lives: boolean, bytes = 0): void {
     const owner = ownerOf(element);
     const collection = this.#collectionOf(element.partition, owner);
+    if (lives && bytes > 0) {
+      collection.weighed++;
+      collection.weighedBytes += bytes;
+    }
     const { clock, hidden, oldest } = collection;
     const { actor, counter } = dot;
     if ((clock.get(actor) ?? 0) < counter && waits(hidden, dot)) this.#beginAhead(collection, dot, element, owner);
@@ -392,6 +437,7 @@ export class Collections {
     if (collection.reads.size > 0 || !this.#isNoted(partition) || collection.all.count(this.#flushesOf(owner)) !== 0)
       return;
     this.#collections[partition]?.delete(nameOf(owner));
+    this.#hiding.delete(collection);
   }
 }
 

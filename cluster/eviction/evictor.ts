@@ -3,6 +3,9 @@
  * its preference list, which deletes it everywhere by a write.
  */
 import { BackgroundLoop } from '../background/loop.js';
+import { Session } from '../coordinator/asking/session.js';
+import type { Change } from '../coordinator/changes/change.js';
+import { EXPIRE_IF_SOME } from '../coordinator/changes/expire.js';
 import type { Coordination } from '../coordinator/coordination.js';
 import { PutOperation } from '../coordinator/copies/put.js';
 import { firstReachable } from '../coordinator/target.js';
@@ -17,20 +20,21 @@ import { decodeObject } from '../version/codec.js';
 import { highestCounter, newestKind } from '../version/encoded.js';
 import { HybridClock } from '../version/hybrid-clock.js';
 import { LARGE } from '../version/kinds.js';
+import { Fullness } from './fullness.js';
 import {
-  DEAD_BYTES,
-  DEAD_SHARE_MAX,
   EVICTED_A_TURN,
   EVICTIONS_MAX,
   EVICTS_ALL_FROM_SHARE,
   EVICTS_FROM_SHARE,
-  FORGOTTEN_AFTER_S,
   GO_ON_MS,
   IDLE_MS,
   LOOK_MS,
-  REMAINS_WAIT_MS_MAX,
   TIME_NOTED_MS,
 } from './limits.js';
+
+const DELETION: Change = { kind: 'delete', context: undefined };
+/** Spares a key that has no expiry any more. */
+const DELETION_OF_EXPIRING: Change = { kind: 'expire', condition: EXPIRE_IF_SOME, expiryMs: 1 };
 
 export class Evictor extends BackgroundLoop {
   /** Keys that this node has evicted. */
@@ -40,10 +44,10 @@ export class Evictor extends BackgroundLoop {
   readonly #node: Coordination;
   #policy: EvictionPolicy;
   #underWay = 0;
-  /** What the evictions under way will free, about. */
-  #leavingBytes = 0;
-  /** What is left of the keys that were evicted in each of the last seconds: it is soon forgotten. */
-  readonly #leftBytes = new Array<number>(FORGOTTEN_AFTER_S).fill(0);
+  readonly #fullness: Fullness;
+  /** The names of the large collections whose eviction is under way. */
+  readonly #leaving = new Set<string>();
+  /** There is too much, and nothing that may go. */
   #isOut = false;
   #hasFailed = false;
   /** Keys may be in the store alone that should go first. */
@@ -52,6 +56,7 @@ export class Evictor extends BackgroundLoop {
   constructor(node: Coordination, policy: EvictionPolicy) {
     super(node.world.timers);
     this.#node = node;
+    this.#fullness = new Fullness(node);
     this.#policy = policy;
     this.policy = policy;
   }
@@ -69,9 +74,9 @@ export class Evictor extends BackgroundLoop {
     this.#bound();
   }
 
-  /** HOT PATH. Whether there is too much, and nothing that may go: what takes more room is to be refused. */
+  /** HOT PATH. Whether what takes more room is to be refused. Never where all keys may go: then only what is left of dead ones is there. */
   get isOutOfMemory(): boolean {
-    return this.#isOut;
+    return this.#isOut && isVolatile(this.#policy);
   }
 
   protected async run(): Promise<void> {
@@ -81,37 +86,21 @@ export class Evictor extends BackgroundLoop {
   async #tick(): Promise<void> {
     do {
       this.#node.replica.noteTime();
-      this.#leftBytes.pop();
-      this.#leftBytes.unshift(0);
+      this.#fullness.tick();
     } while (await this.pause.sleep(TIME_NOTED_MS));
   }
 
   async #look(): Promise<void> {
-    const { remains, replica } = this.#node;
-    await replica.whenWarm();
-    let waitedMs = 0;
+    await this.#node.replica.whenWarm();
     for (let pauseMs = LOOK_MS; await this.pause.sleep(pauseMs); ) {
       this.#bound();
-      if (!remains.areSome) waitedMs = 0;
       if (this.#policy === 'noeviction') pauseMs = IDLE_MS;
-      // What they free may be enough.
-      else if (remains.areSome && waitedMs < REMAINS_WAIT_MS_MAX && this.#share < EVICTS_ALL_FROM_SHARE) {
-        pauseMs = LOOK_MS;
-        waitedMs += LOOK_MS;
-      } else if (this.#hasStored && this.#share >= EVICTS_FROM_SHARE) await this.#evictStored();
-      else pauseMs = this.#evictSome() ? GO_ON_MS : LOOK_MS;
+      else if (this.#hasStored && this.#fullness.share >= EVICTS_FROM_SHARE) await this.#evictStored();
+      else pauseMs = (this.#evictSome() ?? (await this.#evictRare())) ? GO_ON_MS : LOOK_MS;
       // With too few nodes in reach, or a store that can't write, the next ones would fail too.
       if (this.#hasFailed) pauseMs = IDLE_MS;
       this.#hasFailed = false;
     }
-  }
-
-  /** How full the node will be soon, if nothing is written. */
-  get #share(): number {
-    const { replica } = this.#node;
-    const leftBytes = this.#leftBytes.reduce((sum, bytes) => sum + bytes, 0);
-    const goneBytes = Math.max(this.#forgivenBytes(), Math.min(leftBytes, this.#deadBytes()));
-    return (replica.space.bytes - goneBytes - this.#leavingBytes) / replica.memoryBytesMax;
   }
 
   /** Goes through the store for keys that were not used for so long that they have left memory, or never came into it. */
@@ -121,8 +110,8 @@ export class Evictor extends BackgroundLoop {
       for (const all of [false, true]) {
         const mayGo = this.#chooser(all);
         for (const partition of routes.own(keyspaces.ns[0] ?? 1)) {
-          if (this.#share < (all ? EVICTS_ALL_FROM_SHARE : EVICTS_FROM_SHARE)) return;
-          if (mayGo(partition)) await this.#evictStoredOf(partition);
+          if (this.#fullness.share < (all ? EVICTS_ALL_FROM_SHARE : EVICTS_FROM_SHARE)) return;
+          if (mayGo(partition) && !this.#hasNone(partition)) await this.#evictStoredOf(partition);
         }
       }
       this.#hasStored = false;
@@ -130,6 +119,12 @@ export class Evictor extends BackgroundLoop {
       if (!(error instanceof StoreError)) throw error;
       world.log.error({ reason: error.message }, 'keys that should be evicted could not be read');
     }
+  }
+
+  #hasNone(partition: Partition): boolean {
+    const { counts } = this.#node.replica;
+    for (let db = 0; db < counts.dbEnd; db++) if (!counts.hasNone(db, partition)) return false;
+    return true;
   }
 
   #evictStoredOf(partition: Partition): Promise<void> {
@@ -142,8 +137,8 @@ export class Evictor extends BackgroundLoop {
         if (isElement(address)) return false;
         const standing = standingOf(record);
         if (standing === DEAD || (isOfExpiring && standing !== EXPIRING) || replica.space.remembers(address)) continue;
-        if (this.#share < EVICTS_FROM_SHARE) return false;
-        this.#evictUnread(address, record.length);
+        if (this.#fullness.share < EVICTS_FROM_SHARE) return false;
+        this.#evictUnread(address, record.length + replica.elements.bytesOf(address));
         while (this.#underWay >= EVICTIONS_MAX) if (!(await this.pause.sleep(GO_ON_MS))) return false;
       }
       return true;
@@ -154,36 +149,29 @@ export class Evictor extends BackgroundLoop {
   #bound(): void {
     const { replica } = this.#node;
     const isBounded = this.#policy !== 'noeviction' && !this.#isOut;
-    replica.space.bytesMax = isBounded ? replica.memoryBytesMax + this.#forgivenBytes() : Number.POSITIVE_INFINITY;
-  }
-
-  /** What dead keys take beyond their share. */
-  #forgivenBytes(): number {
-    return Math.max(0, this.#deadBytes() - this.#node.replica.memoryBytesMax * DEAD_SHARE_MAX);
-  }
-
-  #deadBytes(): number {
-    const { keyspaces, replica, routes } = this.#node;
-    return replica.counts.dead(routes.own(keyspaces.ns[0] ?? 1)) * DEAD_BYTES;
+    replica.space.bytesMax = isBounded
+      ? replica.memoryBytesMax + this.#fullness.forgivenBytes
+      : Number.POSITIVE_INFINITY;
+    this.#fullness.look();
   }
 
   /** Reads the key first: it is evicted as it is now. */
   #evictUnread(address: Address, bytes: number): void {
     this.#underWay++;
-    this.#leavingBytes += bytes;
+    this.#fullness.leavingBytes += bytes;
     this.#node.replica.load(address, {
       loaded: (_failure, record) => {
         this.#underWay--;
-        this.#leavingBytes -= bytes;
-        if (record !== undefined && isLiveRecord(record)) this.evict({ address, record, bytes });
+        this.#fullness.leavingBytes -= bytes;
+        if (record !== undefined && isLiveRecord(record)) this.evict({ address, record, bytes: record.length });
       },
     });
   }
 
-  /** Answers whether there is more to do at once. */
-  #evictSome(): boolean {
-    const { databases, replica, world } = this.#node;
-    const share = this.#share;
+  /** Answers whether there is more to do at once. Undefined: chance has found no key. */
+  #evictSome(): boolean | undefined {
+    const { replica } = this.#node;
+    const { share } = this.#fullness;
     if (share < EVICTS_FROM_SHARE) {
       this.#isOut = false;
       return false;
@@ -191,23 +179,43 @@ export class Evictor extends BackgroundLoop {
     const mayGo = this.#chooser(share >= EVICTS_ALL_FROM_SHARE);
     for (let count = 0; count < EVICTED_A_TURN && this.#underWay < EVICTIONS_MAX; count++) {
       const victim = replica.space.victims.choose(this.#policy);
-      if (victim === undefined) {
-        const hasVictims = this.#hasVictims();
-        const isOut = this.#underWay === 0 && share >= 1 && !hasVictims && databases.unswept().length === 0;
-        if (isOut && !this.#isOut)
-          world.log.warn(
-            { bytes: replica.space.bytes },
-            'memory is full, and no key may be evicted: writes are refused',
-          );
-        this.#isOut = isOut;
-        this.#hasStored ||= hasVictims && this.#underWay === 0;
-        return this.#underWay > 0;
-      }
+      if (victim === undefined) return undefined;
       // Others leave what is this node's to it: if it took younger ones of its own instead, it would evict for all of them.
       if (mayGo(victim.address.partition) && !this.#sweep(victim)) this.evict(victim);
+      if (this.#leaving.has(victim.address.name) && this.#fullness.share < EVICTS_FROM_SHARE) break;
     }
     this.#isOut = false;
     return true;
+  }
+
+  /** Looks at all that is in memory: a few keys may be lost among a million elements. Answers whether there is more to do at once. */
+  async #evictRare(): Promise<boolean> {
+    const { victims } = this.#node.replica.space;
+    if (!this.#hasVictims()) return this.#foundNone(false);
+    const found = await victims.search(this.#policy, EVICTED_A_TURN, () => this.pause.sleep(0));
+    if (found.length === 0) return this.#foundNone(true);
+    this.#isOut = false;
+    const mayGo = this.#chooser(this.#fullness.share >= EVICTS_ALL_FROM_SHARE);
+    for (const address of found) {
+      if (this.#fullness.share < EVICTS_FROM_SHARE) break;
+      const victim = victims.at(address, this.#policy);
+      if (victim !== undefined && mayGo(address.partition) && !this.#sweep(victim)) this.evict(victim);
+    }
+    return this.#underWay > 0;
+  }
+
+  /** No key in memory may go. `hasVictims`: some in the store may. Answers whether there is more to do at once. */
+  #foundNone(hasVictims: boolean): boolean {
+    const { databases, replica, world } = this.#node;
+    const { isStuck, isSwept, share } = this.#fullness;
+    const isAllDone = this.#underWay === 0 && !hasVictims && databases.unswept().length === 0;
+    const isInVain = isVolatile(this.#policy) ? !isSwept : this.#isOut || isStuck;
+    const isOut = isAllDone && share >= 1 && isInVain;
+    if (isOut && !this.#isOut && isVolatile(this.#policy))
+      world.log.warn({ bytes: replica.space.bytes }, 'memory is full, and no key may be evicted: writes are refused');
+    this.#isOut = isOut;
+    this.#hasStored ||= hasVictims && this.#underWay === 0;
+    return this.#underWay > 0;
   }
 
   /** Whether the key was flushed. It then leaves this node as it would a little later, and no other one hears of it. */
@@ -218,13 +226,13 @@ export class Evictor extends BackgroundLoop {
     if (!databases.unswept().some(({ db }) => db === address.db)) return true;
     const stored = (failure: Failure | undefined): void => {
       this.#underWay--;
-      this.#leavingBytes -= bytes;
+      this.#fullness.leavingBytes -= bytes;
       if (failure === undefined) counters.flushed_keys++;
       else this.#hasFailed = true;
     };
     if (replica.flushedRows().sweep(address, { stored }) !== 'going') return true;
     this.#underWay++;
-    this.#leavingBytes += bytes;
+    this.#fullness.leavingBytes += bytes;
     return true;
   }
 
@@ -259,23 +267,45 @@ export class Evictor extends BackgroundLoop {
    * node, is newer and stays. When it was made is in its place for an expiry, by which the reaper goes.
    */
   evict({ address, record, bytes }: Victim): void {
+    if (newestKind(record) === LARGE) {
+      this.#evictLarge(address, bytes);
+      return;
+    }
     const node = this.#node;
     const { clock } = node.world;
     const dated = new HybridClock(clock, { floor: highestCounter(record), atUs: 0 });
     const written = { tombstone: true, expiryMs: clock.nowMs(), value: Buffer.alloc(0) };
     const context = decodeObject(record).clock;
-    const hasRows = newestKind(record) === LARGE;
     this.#underWay++;
-    this.#leavingBytes += bytes;
+    this.#fullness.leavingBytes += bytes;
     new PutOperation({ ...node, hybridClock: dated }, address, context, [written], undefined, (_, failure) => {
       this.#underWay--;
-      this.#leavingBytes -= bytes;
+      this.#fullness.leavingBytes -= bytes;
       this.#hasFailed ||= failure !== undefined;
-      if (failure !== undefined) return;
-      this.evicted++;
-      if (hasRows) node.remains.add(address);
-      this.heard?.(address);
-      this.#leftBytes[0] = (this.#leftBytes[0] ?? 0) + DEAD_BYTES;
+      if (failure === undefined) this.#hasEvicted(address);
     }).start();
+  }
+
+  /** The lead deletes it in the key's turn, as for `DEL`. Commands write the head again and again, and only the lead knows all rows to hide. */
+  #evictLarge(address: Address, headBytes: number): void {
+    if (this.#leaving.has(address.name)) return;
+    const bytes = headBytes + this.#node.replica.elements.bytesOf(address);
+    this.#leaving.add(address.name);
+    this.#underWay++;
+    this.#fullness.leavingBytes += bytes;
+    const change = isVolatile(this.#policy) ? DELETION_OF_EXPIRING : DELETION;
+    new Session(this.#node).modify(address, change, undefined, (_, failure, isApplied) => {
+      this.#leaving.delete(address.name);
+      this.#underWay--;
+      this.#fullness.leavingBytes -= bytes;
+      this.#hasFailed ||= failure !== undefined;
+      if (failure === undefined && isApplied) this.#hasEvicted(address);
+    });
+  }
+
+  #hasEvicted(address: Address): void {
+    this.evicted++;
+    this.heard?.(address);
+    this.#fullness.evicted();
   }
 }

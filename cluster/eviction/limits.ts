@@ -17,8 +17,10 @@ export const EVICTIONS_MAX = 256;
 /** How often a node looks whether it holds too much, and how soon it goes on while it does. */
 export const LOOK_MS = 50;
 export const GO_ON_MS = 1;
-/** For so long it waits for the rows of deleted collections to go, before it takes other keys. */
+/** For so long after the last row of a deleted collection went, it counts on the others and their tombstones to go too. */
 export const REMAINS_WAIT_MS_MAX = 5_000;
+/** If writers have had no room for so long it does not, and takes other keys: they are refused after five request timeouts. */
+export const FULL_WAIT_MS_MAX = 2_000;
 /** How soon another policy than `noeviction` takes effect, and how soon it is tried again where keys could not be deleted. */
 export const IDLE_MS = 1_000;
 /** The replica is told the time this often. */

@@ -41,8 +41,15 @@ export const WARM_SHARE_MAX = 0.9;
 /** Entries that one look for dead versions passes, and how many it gives at the most. */
 export const DEAD_LOOK_STEPS = 4096;
 export const DEAD_AT_ONCE = 512;
+/** The journal is settled early if it keeps so many dead versions in memory, and they are this share of all entries. */
+export const DEAD_JOURNALED_MIN = 8_192;
+export const DEAD_JOURNALED_SHARE = 0.25;
+/** Slots of the index that one turn goes through, about, to make it smaller. */
+export const SHRUNK_SLOTS_MAX = 262_144;
 /** Of so many keys that chance chooses one is evicted. Each is drawn until it may go, so often at the most, and then looked for in so many entries in a row. */
 export const VICTIM_SAMPLES = 8;
 export const VICTIM_DRAWS = 32;
 export const VICTIM_STEPS = 256;
+/** Where that finds none all entries are looked at, so many in one turn. */
+export const VICTIM_SEARCH_STEPS = 32_768;
 assert(WARM_SHARE_MAX < 1);

@@ -2,7 +2,7 @@ import type { Random } from '../ports/random.js';
 import { type Address, isElement } from '../ring/address.js';
 import type { Entry } from './entry.js';
 import { type EvictionPolicy, isVolatile } from './eviction-policy.js';
-import { VICTIM_DRAWS, VICTIM_SAMPLES, VICTIM_STEPS } from './limits.js';
+import { VICTIM_DRAWS, VICTIM_SAMPLES, VICTIM_SEARCH_STEPS, VICTIM_STEPS } from './limits.js';
 import type { ObjectCache } from './object-cache.js';
 import { DEAD, EXPIRING } from './record.js';
 
@@ -42,6 +42,31 @@ export class Victims {
     }
     if (best === undefined) return undefined;
     const { address, record, bytes } = table.at(best);
+    return record && { address, record, bytes };
+  }
+
+  /** Looks at all entries, and gives up to `most` keys, the one that should go first at the front. `goesOn` lets others have their turn. */
+  async search(policy: EvictionPolicy, most: number, goesOn: () => Promise<boolean>): Promise<Address[]> {
+    const { table } = this.#cache;
+    const isOfExpiring = isVolatile(policy);
+    let best: { readonly address: Address; readonly rank: number }[] = [];
+    for (let from = 0; from < table.end; from += VICTIM_SEARCH_STEPS) {
+      if (from > 0 && !(await goesOn())) return [];
+      for (let id = from; id < Math.min(table.end, from + VICTIM_SEARCH_STEPS); id++) {
+        if (!this.#mayGo(id, isOfExpiring)) continue;
+        const entry = table.moveTo(id, this.#entry);
+        best.push({ address: entry.address, rank: this.#rank(policy, entry) });
+      }
+      best = best.sort((a, b) => b.rank - a.rank).slice(0, most);
+    }
+    return best.map(({ address }) => address);
+  }
+
+  /** The key, if it is in memory and may go. */
+  at(address: Address, policy: EvictionPolicy): Victim | undefined {
+    const entry = this.#cache.find(address);
+    if (entry === undefined || !this.#mayGo(entry.id, isVolatile(policy))) return undefined;
+    const { record, bytes } = entry;
     return record && { address, record, bytes };
   }
 

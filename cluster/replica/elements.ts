@@ -1,8 +1,9 @@
 /**
  * The elements of collections that a replica holds, in their order and counted: rows of the store, and those in memory that it lacks so far.
  */
-import { type Collections, type Summary, termOf } from '../census/collections.js';
+import { type Collections, type HiddenRows, type Summary, termOf } from '../census/collections.js';
 import type { Entry } from '../memory/entry.js';
+import { ENTRY_OVERHEAD_BYTES } from '../memory/limits.js';
 import type { ObjectCache } from '../memory/object-cache.js';
 import { isLiveRecord, recordFault } from '../memory/record.js';
 import type { RecordObserver } from '../memory/record-observer.js';
@@ -129,6 +130,16 @@ export class Elements {
     return collections.count(owner) !== collections.summary(owner)?.count;
   }
 
+  /** What deleted collections have left at this replica. */
+  hiddenRows(): HiddenRows {
+    return this.#parts.collections.hiddenRows();
+  }
+
+  /** About how many bytes the rows of a collection take, without hidden ones. */
+  bytesOf(owner: Address): number {
+    return this.#parts.collections.bytesOf(owner);
+  }
+
   /** The summary as it is now, if it is known. */
   knownSummary(owner: Address): Summary | undefined {
     return this.#parts.collections.summary(owner);
@@ -161,7 +172,8 @@ export class Elements {
         observer.found(address, record);
         if (!isElement(address)) return;
         const living = this.#living(address.db, record);
-        collections.wrote(address, newestDot(record), living !== undefined);
+        const bytes = ENTRY_OVERHEAD_BYTES + address.key.length + record.length;
+        collections.wrote(address, newestDot(record), living !== undefined, bytes);
         if (living !== undefined) collections.found(address, versionFingerprint(living));
       },
       complete: (partition) => {

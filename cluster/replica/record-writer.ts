@@ -298,7 +298,7 @@ export class RecordWriter {
     if (left === undefined) return;
     const dot = newestDot(left);
     const lives = isLiveRecord(left);
-    if (change === 1) this.#collections.wrote(entry, dot, lives);
+    if (change === 1) this.#collections.wrote(entry, dot, lives, entry.bytes);
     if (lives) this.#collections.add(entry, change, versionFingerprint(left), dot);
   }
 

@@ -9,10 +9,11 @@ import type { KeyspaceRow } from '../../keyspaces/keyspaces.js';
 import { isLiveRecord } from '../../memory/record.js';
 import { StoreError } from '../../ports/store.js';
 import type { Element } from '../../replica/elements.js';
+import { NO_ROOM, whenKnown } from '../../replica/when-known.js';
 import type { Address } from '../../ring/address.js';
-import { decodeObject, encodeObject, type ObjectBytes } from '../../version/codec.js';
+import { decodeObject, type ObjectBytes } from '../../version/codec.js';
 import { decodeSeen } from '../../version/collection.js';
-import { newestDot, newestKind, newestLiveSibling, siblingCount } from '../../version/encoded.js';
+import { newestDot, newestLiveSibling, siblingCount } from '../../version/encoded.js';
 import { foldSiblings } from '../../version/folded.js';
 import { COLLECTION, LARGE } from '../../version/kinds.js';
 import { type Dot, hasSeen, isLive, type VersionVector } from '../../version/object.js';
@@ -31,10 +32,21 @@ import {
   ROWS_AT_ONCE,
   SHORT_SHARE,
   STOP_MS_MAX,
+  SWEEP_FULL_PERIOD_MS,
+  SWEEP_PAUSE_MS,
   SWEEP_PERIOD_MS,
 } from './limits.js';
+import { isProof, removedBefore, without } from './rows-over.js';
 
 const NOTHING: VersionVector = new Map();
+
+/** Where a sweep goes on, and whether it has just deleted rows. */
+interface Step {
+  readonly from: string;
+  readonly hasDeleted: boolean;
+}
+
+const FIRST_STEP: Step = { from: '', hasDeleted: false };
 
 export class ElementSweep extends BackgroundLoop {
   readonly #node: Coordination;
@@ -89,40 +101,62 @@ export class ElementSweep extends BackgroundLoop {
     if (rows.length > 0) await new Promise((resolve) => putTogether(this.#node, rows, resolve));
   }
 
-  /** Deletes the rows of collections that were just deleted. Where memory is short it goes at full speed, and evictions wait for it. */
+  /** Deletes the rows of collections that were just deleted. */
   async #sweepRemains(): Promise<void> {
-    const { remains, replica } = this.#node;
+    const { remains } = this.#node;
     while (await this.pause.sleep(REMAINS_LOOK_MS)) {
-      for (const owner of remains.all()) {
-        const isShort = replica.space.bytes > replica.memoryBytesMax * SHORT_SHARE;
-        if (this.#isLead(owner)) await this.#sweep(owner, isShort);
-        if (this.pause.isStopped) return;
-        remains.removed(owner);
+      for (let owner = remains.take(); owner !== undefined && !this.pause.isStopped; owner = remains.take()) {
+        if (this.#isLead(owner)) await this.#sweep(owner);
       }
     }
   }
 
   async #sweepAll(): Promise<void> {
-    const { elements } = this.#node.replica;
-    while (await this.pause.sleep(SWEEP_PERIOD_MS)) {
+    const { elements, space } = this.#node.replica;
+    for (let waitedMs = 0; await this.pause.sleep(SWEEP_FULL_PERIOD_MS); ) {
+      waitedMs += SWEEP_FULL_PERIOD_MS;
+      const isDue = waitedMs >= SWEEP_PERIOD_MS;
+      if (!isDue && space.bytes < space.bytesMax) continue;
       const owners = elements.owners();
       const names = new Set(owners.map(({ name }) => name));
       this.#looked = new Map([...this.#looked].filter(([name]) => names.has(name)));
       for (const owner of owners) {
-        if (this.#isLead(owner)) await this.#sweep(owner, false);
+        if (this.#isLead(owner) && !(await this.#isTidyHere(owner))) await this.#sweep(owner);
         if (this.pause.isStopped) return;
       }
+      if (!isDue) continue;
+      waitedMs = 0;
       // The head of a large collection is left where all elements have expired.
       for (const owner of elements.takeEmptied()) if (this.#isLead(owner)) await this.#looksAt(owner);
     }
   }
 
-  async #sweep(owner: Address, isUrgent: boolean): Promise<void> {
-    for (let from: string | undefined = ''; from !== undefined; ) {
-      if (!isUrgent && !(await this.#governor.admit('flushing', ROWS_AT_ONCE))) return;
+  /** Whether the own replica has the head that was swept last, and nothing that it hides. This is no use of the key, which may be evicted. */
+  async #isTidyHere(owner: Address): Promise<boolean> {
+    const { replica, world } = this.#node;
+    const looked = this.#looked.get(owner.name);
+    if (looked === undefined || replica.elements.areHidden(owner)) return false;
+    return new Promise((resolve) => {
+      replica.glance(owner, {
+        loaded: (_failure, head) => {
+          const nowMs = world.clock.nowMs();
+          const [newest] = head === undefined ? [] : foldSiblings(decodeObject(head).siblings, nowMs);
+          resolve(newest?.kind === LARGE && isLive(newest, nowMs) && newest.value.equals(looked));
+        },
+      });
+    });
+  }
+
+  /** To delete rows is part of what a client has asked for, and frees memory. So only the search for them waits for the governor. */
+  async #sweep(owner: Address): Promise<void> {
+    const { space } = this.#node.replica;
+    for (let step: Step | undefined = FIRST_STEP; step !== undefined; ) {
+      const isUrgent = step.hasDeleted || space.bytes > space.bytesMax * SHORT_SHARE;
+      if (isUrgent) await this.pause.sleep(SWEEP_PAUSE_MS);
+      else if (!(await this.#governor.admit('flushing', ROWS_AT_ONCE))) return;
       if (this.pause.isStopped) return;
-      const first: string = from;
-      from = await this.#inTurn(owner, () => this.#deleteSome(owner, first));
+      const from: string = step.from;
+      step = await this.#inTurn(owner, () => this.#deleteSome(owner, from));
     }
   }
 
@@ -147,7 +181,7 @@ export class ElementSweep extends BackgroundLoop {
   }
 
   /** Deletes some rows, from an element on. Returns where to go on. Undefined: there is no more. */
-  async #deleteSome(owner: Address, from: string): Promise<string | undefined> {
+  async #deleteSome(owner: Address, from: string): Promise<Step | undefined> {
     const node = this.#node;
     const keyspace = node.keyspaces.ofRow(owner);
     let head = await this.#read(owner, keyspace);
@@ -155,7 +189,7 @@ export class ElementSweep extends BackgroundLoop {
     if (head !== undefined && !isProof(head))
       head = await this.#read(owner, { ...keyspace, r: keyspace.n, sloppy: false });
     // Too few can tell.
-    if (head === undefined) return undefined;
+    if (head === undefined) return this.#giveUp(owner);
     const hidden = hiddenBy(head, node.world.clock.nowMs()) ?? NOTHING;
     const isOver = this.#overBy(owner, head, hidden, from === '');
     if (isOver === undefined) return undefined;
@@ -164,22 +198,31 @@ export class ElementSweep extends BackgroundLoop {
       some = await node.replica.elements.read(owner, { from, most: ROWS_AT_ONCE });
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
-      return undefined;
+      return this.#giveUp(owner);
     }
-    const rows = some.flatMap(({ name, object }): RowPut[] => {
-      const address = owner.element(name);
-      if (siblingCount(object) === 1) {
-        // What comes in meanwhile stays.
-        return isOver(newestDot(object)) ? [{ address, context: decodeObject(object).clock, written: [DELETED] }] : [];
-      }
-      const { clock, siblings } = decodeObject(object);
-      const left = siblings.filter(({ dot }) => !isOver(dot));
-      if (left.length === siblings.length) return [];
-      if (!left.some(({ tombstone }) => !tombstone)) return [{ address, context: clock, written: [DELETED] }];
-      return [{ address, context: undefined, written: [], made: encodeObject({ clock, siblings: left }) }];
+    const over = some
+      .filter(({ object }) => siblingCount(object) > 1 || isOver(newestDot(object)))
+      .map(({ name }) => owner.element(name));
+    let rows: RowPut[] = [];
+    const failure = await new Promise((resolve) => {
+      whenKnown(node.replica, over, (unknown) => {
+        if (unknown !== undefined && unknown !== NO_ROOM) return resolve(unknown);
+        // As they are now, in the turn that writes them. Those that do not fit into memory together are taken as they were read.
+        rows =
+          unknown === undefined
+            ? over.flatMap((address) => without(isOver, address, node.replica.peek(address), true))
+            : some.flatMap(({ name, object }) => without(isOver, owner.element(name), object, false));
+        putTogether(node, rows, resolve);
+      });
     });
-    const failure = await new Promise((resolve) => putTogether(node, rows, resolve));
-    return failure !== undefined || some.length < ROWS_AT_ONCE ? undefined : `${some.at(-1)?.name}\0`;
+    if (failure !== undefined) return this.#giveUp(owner);
+    return some.length < ROWS_AT_ONCE ? undefined : { from: `${some.at(-1)?.name}\0`, hasDeleted: rows.length > 0 };
+  }
+
+  /** The next sweep goes through all rows again. */
+  #giveUp(owner: Address): undefined {
+    this.#looked.delete(owner.name);
+    return undefined;
   }
 
   /** The key's own row. Undefined: too few replicas have answered. */
@@ -220,16 +263,14 @@ export class ElementSweep extends BackgroundLoop {
       // What comes later is not hidden.
       const isTidy = this.#looked.get(owner.name)?.equals(value) === true && !(areLate && elements.areHidden(owner));
       if (isFirst && isTidy) return undefined;
-      this.#looked.set(owner.name, Buffer.from(value));
+      // A head that comes half-way may hide rows that were passed.
+      if (isFirst) this.#looked.set(owner.name, Buffer.from(value));
       return (written) => hasSeen(hidden, written) || isLate(written);
     }
     // The collection may become large just now, on the other side of a cut.
     const leastMs = kind === COLLECTION ? REMAINS_AFTER_MS : 0;
-    return (written) => (written.counter < dot.counter && ageMs(written.counter) >= leastMs) || isLate(written);
+    const isBefore = kind === COLLECTION ? removedBefore(value) : () => false;
+    return (written) =>
+      isBefore(written) || (written.counter < dot.counter && ageMs(written.counter) >= leastMs) || isLate(written);
   }
-}
-
-/** Whether the row says what has become of a large collection. No row, or a small collection, may be all that these replicas have heard. */
-function isProof(head: ObjectBytes | null): boolean {
-  return head !== null && newestKind(head) !== COLLECTION;
 }

@@ -9,15 +9,10 @@ export class Remains {
     this.#owners.set(owner.name, owner);
   }
 
-  removed({ name }: Address): void {
-    this.#owners.delete(name);
-  }
-
-  get areSome(): boolean {
-    return this.#owners.size > 0;
-  }
-
-  all(): readonly Address[] {
-    return [...this.#owners.values()];
+  /** The one that has waited longest. If it is deleted once more while it is swept, it comes again. */
+  take(): Address | undefined {
+    const [owner] = this.#owners.values();
+    if (owner !== undefined) this.#owners.delete(owner.name);
+    return owner;
   }
 }
