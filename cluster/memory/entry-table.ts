@@ -12,6 +12,9 @@ export const NO_ENTRY = -1;
 /** The part of an id that is the row within its block. */
 const ID_MASK = (1 << ENTRY_BLOCK_SHIFT) - 1;
 const NO_ROWS = new Int32Array(0);
+const BLOCK_WORDS = (ID_MASK + 1) * ROW_WORDS;
+/** Stands for each block that was given back: all its rows are free. */
+const GIVEN_BACK = new Int32Array(BLOCK_WORDS);
 /** Longer keys are compared as text. */
 const COMPARED_MAX = 64;
 
@@ -20,8 +23,11 @@ export class EntryTable implements PieceOwner {
   end = 0;
   readonly memory = new RecordMemory(this);
   readonly #blocks: Int32Array[] = [];
-  /** The first free row. Each free row has the number of the next one. */
-  #free = NO_ENTRY;
+  /** By block: its first free row, and how many are taken. Each free row has the number of the next one. */
+  readonly #free: number[] = [];
+  readonly #taken: number[] = [];
+  /** No block before this one has a free row. The first ones are filled first, so that the last ones can become empty. */
+  #firstWithRoom = 0;
   /** See `bringNear`. */
   #seen = 0;
 
@@ -44,8 +50,23 @@ export class EntryTable implements PieceOwner {
     const at = atOf(id);
     this.memory.release(row[at + SLAB], row[at + AT]);
     row[at + FLAGS] = 0;
-    row[at + SLAB] = this.#free;
-    this.#free = id;
+    const block = id >>> ENTRY_BLOCK_SHIFT;
+    row[at + SLAB] = this.#free[block];
+    this.#free[block] = id;
+    this.#taken[block]--;
+    if (block < this.#firstWithRoom) this.#firstWithRoom = block;
+  }
+
+  /** Of the rows. */
+  get bytes(): number {
+    return this.#blocks.filter((block) => block !== GIVEN_BACK).length * GIVEN_BACK.byteLength;
+  }
+
+  /** Gives back the memory of blocks without entries, but for the one that is still growing. */
+  shrink(): void {
+    for (let block = 0; block < this.end >>> ENTRY_BLOCK_SHIFT; block++) {
+      if (this.#taken[block] === 0) this.#blocks[block] = GIVEN_BACK;
+    }
   }
 
   isTaken(id: number): boolean {
@@ -142,13 +163,34 @@ export class EntryTable implements PieceOwner {
   }
 
   #takeRow(): number {
-    const id = this.#free;
-    if (id !== NO_ENTRY) {
-      this.#free = this.#blockOf(id)[atOf(id) + SLAB];
-      return id;
+    const free = this.#free;
+    let block = this.#firstWithRoom;
+    while (block < free.length && free[block] === NO_ENTRY) block++;
+    this.#firstWithRoom = block;
+    if (block === free.length) return this.#newRow();
+    if (this.#blocks[block] === GIVEN_BACK) this.#renew(block);
+    const id = free[block];
+    free[block] = this.#blocks[block][atOf(id) + SLAB];
+    this.#taken[block]++;
+    return id;
+  }
+
+  #newRow(): number {
+    if ((this.end & ID_MASK) === 0) {
+      this.#blocks.push(new Int32Array(BLOCK_WORDS));
+      this.#free.push(NO_ENTRY);
+      this.#taken.push(0);
     }
-    if ((this.end & ID_MASK) === 0) this.#blocks.push(new Int32Array((ID_MASK + 1) * ROW_WORDS));
+    this.#taken[this.end >>> ENTRY_BLOCK_SHIFT]++;
     return this.end++;
+  }
+
+  #renew(block: number): void {
+    const rows = new Int32Array(BLOCK_WORDS);
+    const first = block << ENTRY_BLOCK_SHIFT;
+    for (let row = 0; row <= ID_MASK; row++) rows[atOf(row) + SLAB] = row < ID_MASK ? first + row + 1 : NO_ENTRY;
+    this.#blocks[block] = rows;
+    this.#free[block] = first;
   }
 
   #blockOf(id: number): Int32Array {

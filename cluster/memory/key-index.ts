@@ -12,11 +12,14 @@
 import type { Address } from '../ring/address.js';
 import { type EntryTable, NO_ENTRY } from './entry-table.js';
 import { KeyHash } from './key-hash.js';
+import { SHRUNK_SLOTS_MAX } from './limits.js';
 
 const WORDS_A_SLOT = 2;
 const PARTS = 256;
 const PART_SHIFT = 24;
 const FIRST_SLOTS = 8;
+/** A part shrinks if it has so many slots for each key. */
+const SPARSE_SLOTS = 8;
 
 export class KeyIndex {
   size = 0;
@@ -53,6 +56,21 @@ export class KeyIndex {
   remove(id: number, hash: number): void {
     this.#partOf(hash).remove(id + 1, hash);
     this.size--;
+  }
+
+  /** Of the slots. */
+  get bytes(): number {
+    return this.#parts.reduce((sum, { slots }) => sum + slots.byteLength, 0);
+  }
+
+  /** Makes some parts smaller that are mostly free. Answers whether there may be more. */
+  shrink(): boolean {
+    let slots = 0;
+    for (const part of this.#parts) {
+      slots += part.shrink();
+      if (slots >= SHRUNK_SLOTS_MAX) return true;
+    }
+    return false;
   }
 
   /** The hash of the key `bytes[start .. end)` in a database, for `KeysAhead`. */
@@ -94,7 +112,7 @@ class Part {
   #size = 0;
 
   add(taken: number, hash: number): void {
-    if (this.#size * 2 > this.mask) this.#grow();
+    if (this.#size * 2 > this.mask) this.#resize(2 * (this.mask + 1));
     this.#take(taken, hash);
     this.#size++;
   }
@@ -137,10 +155,20 @@ class Part {
     slots[hole * WORDS_A_SLOT + 1] = 0;
   }
 
-  #grow(): void {
+  /** Returns how many slots it had, or 0 if it stays as it is. */
+  shrink(): number {
+    const before = this.mask + 1;
+    let slots = before;
+    while (slots > FIRST_SLOTS && this.#size * SPARSE_SLOTS < slots) slots /= 2;
+    if (slots === before) return 0;
+    this.#resize(slots);
+    return before;
+  }
+
+  #resize(slots: number): void {
     const before = this.slots;
-    this.slots = new Int32Array(before.length * 2);
-    this.mask = this.mask * 2 + 1;
+    this.slots = new Int32Array(slots * WORDS_A_SLOT);
+    this.mask = slots - 1;
     for (let at = 0; at < before.length; at += WORDS_A_SLOT) {
       if (before[at + 1] !== 0) this.#take(before[at + 1], before[at]);
     }

@@ -155,6 +155,10 @@ export class RecordMemory {
     this.emptySparse();
   }
 
+  get hasSparse(): boolean {
+    return this.#sparse.length > 0;
+  }
+
   /** Empties some sparse slabs. Each call empties at least as many as can become sparse with one new slab. */
   emptySparse(): void {
     if (this.#isEmptying) return;

@@ -33,6 +33,15 @@ export class Space {
     this.#cache.usage.isByFrequency = goes;
   }
 
+  /** Gives back some of the memory that entries have needed which are gone. Answers whether there may be more. */
+  shrink(): boolean {
+    const { index, table } = this.#cache;
+    const { memory } = table;
+    table.shrink();
+    memory.emptySparse();
+    return index.shrink() || memory.hasSparse;
+  }
+
   /** Whether the key is in memory. */
   remembers(address: Address): boolean {
     return this.#cache.find(address) !== undefined;

@@ -37,6 +37,9 @@ export const EARLY_ROUND_MS = 500;
 export const IN_REACH_MS = 3_000;
 /** Where keys are not evicted: how often dead versions are gone through, to let those leave memory that nobody has used meanwhile. */
 export const EARLY_IDLE_MS = 10_000;
+/** If a partition has so many more dead versions than memory has of it, a round fetches some from the store: up to this share of the memory. */
+export const STORED_DEAD_MIN = 256;
+export const STORED_DEAD_SHARE = 0.25;
 /** So much of the time at the most the entries are looked at for that. */
 export const EARLY_SHARE_MAX = 0.05;
 

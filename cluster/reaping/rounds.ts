@@ -37,6 +37,11 @@ export class ReapingRounds {
     return this.#keyspaces.ns.every((n) => this.#routes.placement(partition, n).ownPlace === 0);
   }
 
+  /** The partitions of which this node `isFirstPrimary`. */
+  firstOf(): Partition[] {
+    return this.#routes.own(this.#keyspaces.ns[0] ?? 1).filter((partition) => this.isFirstPrimary(partition));
+  }
+
   /**
    * Has those candidates forgotten that all primaries hold and find old enough. The own copy goes last: while it is here the next scan
    * finds what was left elsewhere.

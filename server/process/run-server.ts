@@ -29,6 +29,7 @@ import { PeerTransport } from '../tls/peer-transport.js';
 import { TransportSecurity } from '../tls/transport-security.js';
 import { clientLimitsOf } from './client-limits.js';
 import type { FileShares } from './file-shares.js';
+import { giveBackMemory } from './give-back.js';
 import { nodeOptionsOf } from './node-options.js';
 import type { OpeningStore } from './open-store.js';
 
@@ -105,10 +106,12 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   const shown = page === undefined ? {} : { consolePort: config.consolePort };
   log.info({ ...chosen, ...secure, ...shown, node: node.membership.self.id }, 'ready to accept connections');
   const follower = new FollowerProcess(server, (socket) => access.trust(listener.adopt(socket).login));
+  const givingBack = giveBackMemory(timers, () => node.replica.stats().bytes);
   let stopping: Promise<void> | undefined;
   const stop = async (): Promise<void> => {
     log.info({}, 'stopping');
     follower.stop();
+    givingBack.stop();
     await page?.close();
     await listener.close(CLIENT_GRACE_MS);
     security.close();

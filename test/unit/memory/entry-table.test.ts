@@ -143,3 +143,21 @@ test('memory that short records have left is free where long ones take their pla
   }
   t.true(table.memory.bytes < held * 1.3, `${table.memory.bytes} for ${held}`);
 });
+
+test('blocks without entries are given back, and their rows are used again from the first on', (t) => {
+  const rows = 1 << ENTRY_BLOCK_SHIFT;
+  const table = new EntryTable();
+  const entries = Array.from({ length: 4 * rows }, (_, i) => table.add(addressAt(PARTITION, 0, `k${i}`), i));
+  const { bytes } = table;
+  const kept = entries[2 * rows];
+  for (const entry of entries) if (entry !== kept) table.remove(entry);
+  table.shrink();
+  t.is(table.bytes, bytes / 4);
+  t.false(table.isTaken(0));
+  t.is(table.add(addressAt(PARTITION, 0, 'first'), 0).id, 0);
+  t.false(table.isTaken(rows));
+  const ids = Array.from({ length: 4 * rows }, (_, i) => table.add(addressAt(PARTITION, 0, `n${i}`), i).id);
+  t.is(table.end, 4 * rows + 2);
+  t.true(ids.every((id, i) => table.at(id).key === `n${i}`));
+  t.is(table.at(kept.id).key, `k${2 * rows}`);
+});

@@ -65,3 +65,19 @@ test('hashes of much the same keys spread over all places', (t) => {
   t.true(Math.min(...counts) > 50);
   t.true(Math.max(...counts) < 160);
 });
+
+test('the index becomes small again when its keys have gone, and finds those that are left', (t) => {
+  const table = new EntryTable();
+  const index = new KeyIndex(table, 'secret');
+  const entries = Array.from({ length: 20_000 }, (_, i) => {
+    const address = addressAt(PARTITION, 0, `k${i}`);
+    const entry = table.add(address, index.hashOfAddress(address));
+    index.add(entry.id, entry.hash);
+    return entry;
+  });
+  const { bytes } = index;
+  for (const { id, hash } of entries.splice(200)) index.remove(id, hash);
+  while (index.shrink());
+  t.true(index.bytes < bytes / 10, `${index.bytes} of ${bytes} bytes`);
+  for (const { address, id } of entries) t.is(index.get(address), id);
+});

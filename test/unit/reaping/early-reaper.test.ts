@@ -187,3 +187,36 @@ test('it stays while a primary can not write', async (t) => {
   await rounds(cluster, 4);
   t.deepEqual(cluster.holders('k'), []);
 });
+
+/** Has these nodes hold the deletions of many elements. */
+function deleteElements(cluster: LittleCluster, count: number, places: readonly number[]): void {
+  const deleted = objectOf({ writtenMs: cluster.world.clock.nowMs() });
+  const owner = addressAt(partitionOfKey('hash'), 0, 'hash');
+  for (const place of places) {
+    const { replica } = cluster.node(place).opened;
+    for (let i = 0; i < count; i++) replica.merge(owner.element(`f${i}`), deleted, BUFFER, { stored: () => undefined });
+  }
+}
+
+test('where nothing is evicted, many deleted elements leave memory long before the journal would let them', async (t) => {
+  const cluster = await open(() => false);
+  const { replica } = cluster.node(0).opened;
+  replica.boundMemory(64 * 1024 * 1024);
+  deleteElements(cluster, 10_000, [0]);
+  t.is(replica.stats().entries, 10_000);
+  await rounds(cluster, 50);
+  t.is(replica.stats().entries, 0);
+  t.is(replica.counts.dead([partitionOfKey('hash')]), 10_000);
+});
+
+test('deletions that have left memory before they could be forgotten are fetched from the store', async (t) => {
+  let isOn = false;
+  const cluster = await open(() => isOn);
+  const { replica } = cluster.node(0).opened;
+  deleteElements(cluster, 1_000, PRIMARIES);
+  await rounds(cluster, 300);
+  t.is(replica.stats().entries, 0);
+  isOn = true;
+  await rounds(cluster, 40);
+  t.is(replica.counts.dead([partitionOfKey('hash')]), 0);
+});
