@@ -1,5 +1,6 @@
 /** Fields and values of an entry, one after the other, are kept as the reply that shows them. */
 const LINE_END = Buffer.from('\r\n');
+const [CARRIAGE_RETURN, ZERO] = [13, 48];
 
 /** `room`: how many bytes are left free before them. */
 export function encodeFields(words: readonly Buffer[], room: number): Buffer {
@@ -20,11 +21,11 @@ export function encodeFields(words: readonly Buffer[], room: number): Buffer {
 /** Slices of the reply. */
 export function decodeFields(reply: Buffer): Buffer[] {
   const words: Buffer[] = [];
-  for (let at = reply.indexOf(LINE_END) + 2; at < reply.length; ) {
-    const start = reply.indexOf(LINE_END, at) + 2;
-    const end = start + Number(reply.toString('latin1', at + 1, start - 2));
-    words.push(reply.subarray(start, end));
-    at = end + 2;
+  for (let at = reply.indexOf(CARRIAGE_RETURN) + 2; at < reply.length; ) {
+    let length = 0;
+    while (++at < reply.length && reply[at] !== CARRIAGE_RETURN) length = 10 * length + reply[at] - ZERO;
+    words.push(reply.subarray(at + 2, at + 2 + length));
+    at += length + 4;
   }
   return words;
 }

@@ -105,8 +105,10 @@ export function* nodeEntries(firstId: string, packed: Buffer): Generator<Unpacke
     return value;
   };
   const several = (count: bigint): Buffer[] => {
-    if (count < 0n || count > elements.length) throw new MalformedData('a node of a stream is cut off');
-    return Array.from({ length: Number(count) }, take);
+    const from = at;
+    at += Number(count);
+    if (count < 0n || at > elements.length) throw new MalformedData('a node of a stream is cut off');
+    return elements.slice(from, at);
   };
   let left = integer();
   const deleted = integer();
@@ -117,9 +119,8 @@ export function* nodeEntries(firstId: string, packed: Buffer): Generator<Unpacke
     const ms = BigInt.asUintN(64, firstMs + integer());
     const id = idOf(ms, BigInt.asUintN(64, firstNumber + integer()));
     const isSame = (flags & SAME_FIELDS) !== 0n;
-    const words = isSame
-      ? several(BigInt(fields.length)).flatMap((value, place) => [fields[place] as Buffer, value])
-      : several(2n * integer());
+    const words = isSame ? [] : several(2n * integer());
+    if (isSame) for (const field of fields) words.push(field, take());
     integer();
     if ((flags & DELETED) === 0n) yield { id, words };
   }

@@ -37,7 +37,7 @@ const TIME_BYTES = 8;
 const NEVER = Number.MAX_SAFE_INTEGER;
 const UNKNOWN = 2n ** 64n - 1n;
 /** So many nodes of up to a hundred entries are written or read before others have their turn. */
-const NODES_A_STEP = 4;
+const NODES_A_STEP = 2;
 
 /** A stream of these elements, which belongs to no key. */
 export function streamOf(elements: Iterable<Pick<Element, 'name' | 'value'>>): Stream {

@@ -174,3 +174,17 @@ test.serial('what a copy that never ended has left beside a large collection is 
   t.is(rowsAt(lead, to, [...new Set([...OLD, ...MEMBERS])]), OLD.length);
   for (const machine of story.machines) t.deepEqual(await membersAt(story, machine, to), OLD.toSorted(), machine.host);
 });
+
+test.serial('a node that is no replica of the new key copies all of a collection', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin(undefined, 5);
+  const [from, copying] = story.key();
+  let [to, ...replicas] = story.key();
+  while (replicas.slice(0, 3).includes(copying)) [to, ...replicas] = story.key();
+  await story.run(copying, 'sadd', from, ...MEMBERS);
+  await story.pass(GONE_MS);
+  const copied = copy(story, copying, from, to);
+  await story.until('the copy', () => copied.answer !== undefined);
+  t.is(copied.answer, 'done');
+  for (const machine of story.machines) t.is(await story.run(machine, 'scard', to), `:${MEMBERS.length}`);
+});

@@ -50,7 +50,7 @@ import { type ChangedKey, GIVEN_AWAY, type Taken, type TakenKey, type WantedKey 
 import { type Lend, ViewedKeys } from './viewed-keys.js';
 import { writeAll } from './write-all.js';
 import { writeOpened } from './write-key.js';
-import { newCollectionIn, writeAhead } from './write-new.js';
+import { completeNew, newCollectionIn, writeAhead } from './write-new.js';
 
 /** A lead went away before anything was written. The transaction can begin anew, with the next one. */
 export const LEAD_GONE: Failure = { code: 'Overloaded', reason: 'the nodes that lead its keys keep going away' };
@@ -289,6 +289,8 @@ export class Transaction {
       const viewed = this.#keys.get(address);
       // Who only overwrites a key does not know whether other replicas hold something there.
       const made = reads && viewed !== undefined ? newCollectionIn(this.#node, viewed) : undefined;
+      const completing = viewed === undefined ? undefined : completeNew(this.#node, this.#keys, viewed);
+      if (completing !== undefined) await completing;
       if (viewed === undefined || made === undefined) continue;
       const failure = (await this.#areKeysHeld()) ? await writeAhead(this.#node, this.#keys, viewed, made) : LEAD_GONE;
       if (failure !== undefined) return failure;

@@ -1,5 +1,6 @@
 /** Large collections that a transaction has put under its keys. Their elements are written before the transaction's commit. */
 import type { Failure } from '../../failure.js';
+import { inParts } from '../../in-parts.js';
 import { elementsOf } from '../../ring/address.js';
 import { decodeObject } from '../../version/codec.js';
 import { decodeCollection, type Element, elementCount } from '../../version/collection.js';
@@ -7,6 +8,7 @@ import { newestKind } from '../../version/encoded.js';
 import { keyExpiryMs } from '../../version/key-expiry.js';
 import { COLLECTION } from '../../version/kinds.js';
 import { allKnowRuns } from '../collections/element-runs.js';
+import { NEW_IN_RUNS_AT_ONCE } from '../collections/limits.js';
 import { type NewCollection, writeNew } from '../collections/new-collection.js';
 import { isPrimary } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
@@ -57,6 +59,19 @@ export async function writeAhead(
   viewed.object = object;
   viewed.opened = undefined;
   return undefined;
+}
+
+/** For a collection that goes with the commit: adds what it was to get later, with turns for others between. Undefined: there is nothing. */
+export function completeNew(node: Coordination, keys: ViewedKeys, { opened }: ViewedKey): Promise<void> | undefined {
+  const later = opened?.takeLater();
+  if (opened === undefined || later === undefined) return undefined;
+  return (async () => {
+    for (const some of inParts(later, NEW_IN_RUNS_AT_ONCE)) {
+      keys.goesOn();
+      opened.copy(some);
+      await new Promise<void>((resolve) => void node.world.timers.after(0, resolve));
+    }
+  })();
 }
 
 function* changed(elements: readonly Element[], changes: Changes, later: Iterable<Element>): Generator<Element, void> {
