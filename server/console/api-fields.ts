@@ -30,6 +30,7 @@ export interface Api {
 export interface Welcome {
   readonly token: string;
   readonly user: string;
+  readonly hasPassword: boolean;
   readonly clusterName: string;
   readonly databases: number;
   readonly version: string;

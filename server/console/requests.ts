@@ -115,7 +115,8 @@ export class Requests {
     const visit = new Visit(reports, keys);
     this.#visits.add(visit);
     const { clusterName, databases } = this.server.config;
-    return { token: visit.token, user: reports.user.name, clusterName, databases, version: versionText() };
+    const { name: user, needsNoPassword } = reports.user;
+    return { token: visit.token, user, hasPassword: !needsNoPassword, clusterName, databases, version: versionText() };
   }
 
   async #metrics(request: IncomingMessage): Promise<string> {

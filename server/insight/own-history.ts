@@ -67,6 +67,7 @@ export class OwnHistory {
       calls: isChosen ? this.#steps.calls() : [],
       room: {
         memoryMaxBytes,
+        isBounded: config.maxmemory !== 0,
         evicts,
         diskFreeBytes,
         memoryFullInS: willStop ? null : fullInS(memory, memoryMaxBytes - (memory.at(-1) ?? 0)),

@@ -39,6 +39,8 @@ export interface NodeHistory {
   readonly memoryBytes: Series;
   /** `maxmemory`, else the memory of the machine or container. */
   readonly memoryMaxBytes: number;
+  /** Whether `maxmemory` is set. A node that has reached it evicts keys, or keeps them only on its disk. */
+  readonly isBounded: boolean;
   /** Whether keys are evicted when the memory is full. */
   readonly evicts: boolean;
   /** Of the whole file system that the data folder is on. */

@@ -24,7 +24,7 @@ export function ClusterView({ status }: ViewProps) {
           <Reach status={answer} />
         </div>
       </div>
-      <Card title="Nodes" note="p99.9 of the last minute">
+      <Card title="Nodes" note="Each key has several copies, and counts at its first node. p99.9 is of the last minute">
         <Table rows={nodes} columns={columnsOf(answer)} />
       </Card>
     </>
@@ -72,13 +72,13 @@ function columnsOf({ nodes, views }: StatusReport): Column<NodeStatus>[] {
       ({ share }) => share,
       (share) => `${(share * 100).toFixed(1)} %`,
     ),
-    number('partitions', ({ held }) => held),
-    number('keys', ({ keys }) => keys),
+    number('partitions held', ({ held }) => held),
+    number('keys first', ({ keys }) => keys),
     number('clients', ({ id }) => views[id]?.clients),
     number('commands/s', ({ id }) => views[id]?.commandsPerSecond),
-    number('hints', ({ hints }) => hints),
-    number('get p99.9', ({ getP999Us }) => getP999Us, latencyText),
-    number('put p99.9', ({ putP999Us }) => putP999Us, latencyText),
+    number('hints kept', ({ hints }) => hints),
+    number('read p99.9', ({ getP999Us }) => getP999Us, latencyText),
+    number('write p99.9', ({ putP999Us }) => putP999Us, latencyText),
     ...(hasVersions ? [{ title: 'version', cell: ({ program }: NodeStatus) => program ?? '–' }] : []),
   ];
 }

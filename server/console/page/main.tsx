@@ -55,9 +55,11 @@ function Console({ welcome, logOut }: { welcome: Welcome; logOut: () => void }) 
           ))}
         </nav>
         <span class="user">
-          <Name of={welcome.user} />
+          <span title="The user of the ACL">
+            as <Name of={welcome.user} />
+          </span>
           <button type="button" onClick={logOut}>
-            Log out
+            {welcome.hasPassword ? 'Log out' : 'Log in'}
           </button>
         </span>
       </header>

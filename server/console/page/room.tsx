@@ -15,7 +15,8 @@ interface Use {
   readonly usedBytes: number;
   readonly maxBytes: number;
   readonly fullInS: number | null;
-  readonly evicts: boolean;
+  /** What happens when it is full, if that is no trouble. */
+  readonly relief?: string;
 }
 
 export function Room({ report, nodes }: { report: HistoryReport; nodes: readonly NodeStatus[] }) {
@@ -23,7 +24,7 @@ export function Room({ report, nodes }: { report: HistoryReport; nodes: readonly
     { title: 'node', cell: ({ id }) => <NodeName id={id} nodes={nodes} /> },
     { title: 'full', cell: fullText },
     { title: 'used', kind: 'number', cell: (use) => `${bytesText(use.usedBytes)} of ${bytesText(use.maxBytes)}` },
-    { title: '', cell: (use) => <Bar part={partOf(use)} isHigh={!use.evicts && partOf(use) > HIGH} /> },
+    { title: '', cell: (use) => <Bar part={partOf(use)} isHigh={use.relief === undefined && partOf(use) > HIGH} /> },
   ];
   const byName = report.nodes.toSorted((a, b) => nameOf(a.id, nodes).localeCompare(nameOf(b.id, nodes)));
   const card = (title: string, uses: readonly Use[]) => (
@@ -45,13 +46,14 @@ export function Room({ report, nodes }: { report: HistoryReport; nodes: readonly
   );
 }
 
-function memoryOf({ id, memoryBytes: series, memoryMaxBytes, memoryFullInS, evicts }: NodeHistory): Use {
-  return { id, series, usedBytes: lastOf(series), maxBytes: memoryMaxBytes, fullInS: memoryFullInS, evicts };
+function memoryOf({ id, memoryBytes: series, memoryMaxBytes, memoryFullInS, evicts, isBounded }: NodeHistory): Use {
+  const whenFull = isBounded ? { relief: evicts ? 'keys are evicted' : 'keys are read from disk' } : {};
+  return { id, series, usedBytes: lastOf(series), maxBytes: memoryMaxBytes, fullInS: memoryFullInS, ...whenFull };
 }
 
 function diskOf({ id, diskUsedBytes: series, diskFreeBytes, diskFullInS }: NodeHistory): Use {
   const usedBytes = lastOf(series);
-  return { id, series, usedBytes, maxBytes: usedBytes + diskFreeBytes, fullInS: diskFullInS, evicts: false };
+  return { id, series, usedBytes, maxBytes: usedBytes + diskFreeBytes, fullInS: diskFullInS };
 }
 
 function lastOf(series: Series): number {
@@ -62,8 +64,8 @@ function partOf({ usedBytes, maxBytes }: Use): number {
   return maxBytes === 0 ? 0 : usedBytes / maxBytes;
 }
 
-function fullText({ fullInS, evicts }: Use) {
+function fullText({ fullInS, relief }: Use) {
   if (fullInS === null) return <span class="quiet">no steady growth</span>;
-  if (evicts) return `in ${spanText(fullInS)}, then keys are evicted`;
+  if (relief !== undefined) return `in ${spanText(fullInS)}, then ${relief}`;
   return <span class={fullInS < SOON_S ? 'tag poor' : undefined}>in {spanText(fullInS)}</span>;
 }

@@ -46,7 +46,7 @@ export function UnderWay({ status }: { status: StatusReport }) {
   ];
   return (
     <Card title="Under way" note={repaired > 0 && `${countOf(repaired, 'key')} repaired since the nodes started`}>
-      {lines.length === 0 && <Quiet>No transfers, no hints, no repairs.</Quiet>}
+      {lines.length === 0 && <Quiet>No transfers, no hints (writes kept for a node that is away), no repairs.</Quiet>}
       <ul class="lines">
         {lines.map((line) => (
           <li>{line}</li>

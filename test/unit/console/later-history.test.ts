@@ -7,7 +7,14 @@ const STEP_MS = 10_000;
 /** Each series has `value` at each step. */
 function report(steps: readonly number[], value: number, ids: readonly string[], silent: string[] = []): HistoryReport {
   const series = steps.map(() => value);
-  const room = { memoryMaxBytes: 9, evicts: false, diskFreeBytes: 9, memoryFullInS: null, diskFullInS: null };
+  const room = {
+    memoryMaxBytes: 9,
+    isBounded: false,
+    evicts: false,
+    diskFreeBytes: 9,
+    memoryFullInS: null,
+    diskFullInS: null,
+  };
   return {
     ...{ stepMs: STEP_MS, timesMs: steps.map((step) => step * STEP_MS), commands: [], marks: [], silent },
     ...{ perSecond: series, p50Us: series, p99Us: series, p999Us: series },

@@ -9,7 +9,14 @@ import { fullInS } from '../../../server/insight/trend.js';
 import { LatencyBook } from '../../../server/observe/latency-book.js';
 
 const USAGE = { residentBytes: 1, cachedBytes: 1, dataBytes: 1, diskUsedBytes: 1 };
-const ROOM = { memoryMaxBytes: 9, evicts: false, diskFreeBytes: 9, memoryFullInS: null, diskFullInS: null };
+const ROOM = {
+  memoryMaxBytes: 9,
+  isBounded: false,
+  evicts: false,
+  diskFreeBytes: 9,
+  memoryFullInS: null,
+  diskFullInS: null,
+};
 
 function packed(...counts: (readonly [us: number, count: number])[]): string {
   const distribution = new Distribution();
