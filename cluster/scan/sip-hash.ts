@@ -1,5 +1,5 @@
 /**
- * SipHash-2-4 (Aumasson and Bernstein, 2012): a keyed hash that is fast for short inputs. Returns the low 39 of its 64
+ * HOT PATH. SipHash-2-4 (Aumasson and Bernstein, 2012): a keyed hash that is fast for short inputs. Returns the low 39 of its 64
  * bits, because a cursor has no room for more (place.ts).
  */
 const WORD_BYTES = 8;
@@ -8,34 +8,57 @@ const HIGH_MASK = 0x7f;
 const COMPRESSION_ROUNDS = 2;
 const FINAL_ROUNDS = 4;
 
-/** The state v0 to v3, each as its low word, then its high word. Only valid during a call. */
-const state = new Int32Array(8);
-const V0 = 0;
-const V1 = 2;
-const V2 = 4;
-const V3 = 6;
-
 /** The low 39 bits of the hash of a binary string, with a key of 16 bytes. */
 export function sipHash39(key: Buffer, text: string): number {
-  const [k0, k0High, k1, k1High] = [key.readInt32LE(0), key.readInt32LE(4), key.readInt32LE(8), key.readInt32LE(12)];
-  state[V0] = k0 ^ 0x70736575;
-  state[V0 + 1] = k0High ^ 0x736f6d65;
-  state[V1] = k1 ^ 0x6e646f6d;
-  state[V1 + 1] = k1High ^ 0x646f7261;
-  state[V2] = k0 ^ 0x6e657261;
-  state[V2 + 1] = k0High ^ 0x6c796765;
-  state[V3] = k1 ^ 0x79746573;
-  state[V3 + 1] = k1High ^ 0x74656462;
+  // The state v0 to v3, each as its low and its high word. In variables of one function it stays in registers.
+  let low0 = key.readInt32LE(0) ^ 0x70736575;
+  let high0 = key.readInt32LE(4) ^ 0x736f6d65;
+  let low1 = key.readInt32LE(8) ^ 0x6e646f6d;
+  let high1 = key.readInt32LE(12) ^ 0x646f7261;
+  let low2 = key.readInt32LE(0) ^ 0x6e657261;
+  let high2 = key.readInt32LE(4) ^ 0x6c796765;
+  let low3 = key.readInt32LE(8) ^ 0x79746573;
+  let high3 = key.readInt32LE(12) ^ 0x74656462;
   const { length } = text;
-  const wholeEnd = length - (length % WORD_BYTES);
-  for (let at = 0; at < wholeEnd; at += WORD_BYTES) absorb(word(text, at), word(text, at + 4));
-  // The last word has the remaining bytes, and the length in its highest byte.
-  absorb(word(text, wholeEnd), word(text, wholeEnd + 4) | (length << 24));
-  state[V2] ^= 0xff;
-  for (let i = 0; i < FINAL_ROUNDS; i++) round();
-  const low = state[V0] ^ state[V1] ^ state[V2] ^ state[V3];
-  const high = state[V0 + 1] ^ state[V1 + 1] ^ state[V2 + 1] ^ state[V3 + 1];
-  return (high & HIGH_MASK) * TWO_TO_32 + (low >>> 0);
+  const lastAt = length - (length % WORD_BYTES);
+  // Behind the last word comes the end, which is as a word of zeros with more rounds.
+  for (let at = 0; at <= lastAt + WORD_BYTES; at += WORD_BYTES) {
+    const low = word(text, at);
+    // The last word has the remaining bytes, and the length in its highest byte.
+    const high = word(text, at + 4) | (at === lastAt ? length << 24 : 0);
+    low3 ^= low;
+    high3 ^= high;
+    if (at > lastAt) low2 ^= 0xff;
+    for (let rounds = at > lastAt ? FINAL_ROUNDS : COMPRESSION_ROUNDS; rounds > 0; rounds--) {
+      high0 = (high0 + high1 + carry(low0, low1)) | 0;
+      low0 = (low0 + low1) | 0;
+      high2 = (high2 + high3 + carry(low2, low3)) | 0;
+      low2 = (low2 + low3) | 0;
+      let old = low1;
+      low1 = rotated(low1, high1, 13) ^ low0;
+      high1 = rotated(high1, old, 13) ^ high0;
+      old = low3;
+      low3 = rotated(low3, high3, 16) ^ low2;
+      high3 = rotated(high3, old, 16) ^ high2;
+      // v0 is rotated by 32 bits, and v3 added.
+      old = low0;
+      low0 = (high0 + low3) | 0;
+      high0 = (old + high3 + carry(high0, low3)) | 0;
+      // v1 is added to v2, which is then rotated by 32 bits.
+      old = (low2 + low1) | 0;
+      low2 = (high2 + high1 + carry(low2, low1)) | 0;
+      high2 = old;
+      old = low1;
+      low1 = rotated(low1, high1, 17) ^ high2;
+      high1 = rotated(high1, old, 17) ^ low2;
+      old = low3;
+      low3 = rotated(low3, high3, 21) ^ low0;
+      high3 = rotated(high3, old, 21) ^ high0;
+    }
+    low0 ^= low;
+    high0 ^= high;
+  }
+  return ((high0 ^ high1 ^ high2 ^ high3) & HIGH_MASK) * TWO_TO_32 + ((low0 ^ low1 ^ low2 ^ low3) >>> 0);
 }
 
 /** Four bytes from `at` on, with zeros after the end. */
@@ -45,46 +68,12 @@ function word(text: string, at: number): number {
   return value;
 }
 
-function absorb(low: number, high: number): void {
-  state[V3] ^= low;
-  state[V3 + 1] ^= high;
-  for (let i = 0; i < COMPRESSION_ROUNDS; i++) round();
-  state[V0] ^= low;
-  state[V0 + 1] ^= high;
+/** Of the sum of two low words. */
+function carry(a: number, b: number): number {
+  return ((a & b) | ((a | b) & ~((a + b) | 0))) >>> 31;
 }
 
-function round(): void {
-  add(V0, V1);
-  add(V2, V3);
-  rotate(V1, 13);
-  rotate(V3, 16);
-  mix(V1, V0);
-  mix(V3, V2);
-  rotate(V0, 32);
-  add(V2, V1);
-  add(V0, V3);
-  rotate(V1, 17);
-  rotate(V3, 21);
-  mix(V1, V2);
-  mix(V3, V0);
-  rotate(V2, 32);
-}
-
-function add(to: number, by: number): void {
-  const low = (state[to] >>> 0) + (state[by] >>> 0);
-  state[to + 1] += state[by + 1] + (low >= TWO_TO_32 ? 1 : 0);
-  state[to] = low;
-}
-
-function mix(to: number, by: number): void {
-  state[to] ^= state[by];
-  state[to + 1] ^= state[by + 1];
-}
-
-/** Rotates to the left by up to 32 bits. */
-function rotate(at: number, bits: number): void {
-  const low = state[at];
-  const high = state[at + 1];
-  state[at] = bits === 32 ? high : (low << bits) | (high >>> (32 - bits));
-  state[at + 1] = bits === 32 ? low : (high << bits) | (low >>> (32 - bits));
+/** One word of 64 bits that are rotated to the left. */
+function rotated(own: number, other: number, bits: number): number {
+  return (own << bits) | (other >>> (32 - bits));
 }
