@@ -86,6 +86,8 @@ export interface OpenWith {
   (held: KeyHeld): OpenKey;
   /** The only elements at which a request looks, beside how many there are. Undefined: it may look at all. */
   readonly namesIn?: (request: CommandRequest) => readonly string[] | undefined;
+  /** Whether any few elements do for a request, beside about how many there are. */
+  readonly takesSample?: (request: CommandRequest) => boolean;
   /**
    * Whether a request only adds something, whatever is there: it is taken also where nobody can be asked who knows the key. Its answer then counts
    * what this node knows.

@@ -1,12 +1,14 @@
 /** `HSCAN`, `SSCAN` and `ZSCAN`. A scan gives every element that is there all the time, and can go on at any node. */
 import { INVALID_CURSOR, parseCursor, parseScanOptions } from '../commands/arguments/scan-arguments.js';
+import type { ByName } from './by-name.js';
 import type { KeyFunction } from './key-function.js';
-import { type Scatterable, ScatteredNames } from './scattered-names.js';
 
 /** Redis packs a hash or a sorted set if none of its parts is longer. */
 const PACKED_BYTES_MAX = 64;
 
-interface Scanned extends Scatterable {
+interface Scanned {
+  readonly size: number;
+  readonly byName: ByName;
   /** In the order in which small collections are given. */
   names(): Iterable<string>;
 }
@@ -24,7 +26,7 @@ export function isPacked<T extends Scanned>(
   valueBytes = (_name: string): number => 0,
 ): boolean {
   if (open.size > sizeMax) return false;
-  for (const name of open.namesInAnyOrder()) {
+  for (const name of open.byName.names()) {
     if (name.length > PACKED_BYTES_MAX || valueBytes(name) > PACKED_BYTES_MAX) return false;
   }
   return true;
@@ -41,13 +43,13 @@ export function elementScan<T extends Scanned>(
 ): ElementScan<T> {
   return {
     check: (args) => (parseCursor(args[2]) === undefined ? INVALID_CURSOR : undefined),
-    *run(open, { args, out }) {
+    run(open, { args, out }) {
       // Redis looks at the options only if the key exists.
       const options = parseScanOptions(open.size === 0 ? [] : args, 3, alone ?? 'elements');
       if (typeof options === 'string') return options;
       const { names, next } = isWhole(open)
         ? { names: [...open.names()], next: 0 }
-        : (yield* ScatteredNames.of(open)).behind(parseCursor(args[2]) ?? 0, options.count);
+        : open.byName.behind(parseCursor(args[2]) ?? 0, options.count);
       const parts = names
         .filter(options.matches)
         .flatMap((name) => [Buffer.from(name, 'latin1'), ...(options.isAlone ? [] : more(open, name))]);

@@ -27,6 +27,7 @@ import { CHANGED, IS_MISSING, TOLD, WAS_MISSING } from './key-facts.js';
 import { type Changes, type KeyType, Writing } from './key-type.js';
 import { List } from './list.js';
 import { namesLookedAt, onlyAdds } from './named-elements.js';
+import { encodeSample, MOMENT, SAMPLE } from './sample.js';
 import { eachOf, ITEMS_A_STEP, joined, type Work, workNow } from './work.js';
 
 /** What a function gets besides the key. */
@@ -102,6 +103,8 @@ export function openKeysWith(functions: ReadonlyMap<string, KeyFunction>): OpenW
   const open = (held: KeyHeld): OpenKey => new FunctionsOnKey(functions, types, held, out);
   return Object.assign(open, {
     namesIn: (request: CommandRequest) => namesLookedAt(readRequest(request).args),
+    takesSample: (request: CommandRequest) =>
+      [SAMPLE, MOMENT].some((name) => readRequest(request).args[0]?.equals(name)),
     isMerged: (request: CommandRequest) => onlyAdds(readRequest(request).args),
   });
 }
@@ -191,6 +194,8 @@ class FunctionsOnKey implements OpenKey {
     const out = this.#out;
     out.resp = resp;
     this.#tellsFacts = tellsFacts;
+    if (found === undefined && args[0]?.equals(SAMPLE)) return this.#key.sample();
+    if (found === undefined && args[0]?.equals(MOMENT)) return Buffer.from(`:${this.#key.moment()}\r\n`);
     if (this.room === 'part' && namesLookedAt(args) === undefined) return this.#ended(`ERR ${TOO_MANY.reason}`);
     if (this.room === 'full' && LENGTHENS.has(name)) return this.#ended(`OOM ${TOO_MANY.reason}`);
     if (name === ALL_ELEMENTS) return this.#whole(args);
@@ -398,6 +403,19 @@ export class OnceOpen {
       clock.set(element.dot.actor, element.dot.counter);
     });
     return [encodeCollection({ type, clock, elements })];
+  }
+
+  moment(): number {
+    return this.#held.dot().counter;
+  }
+
+  /** See `sample.ts`. Empty: the key holds no large collection. */
+  sample(): Buffer {
+    const { newest, elements = [], others = 0 } = this.#held;
+    const type = this.#type;
+    if (newest?.kind !== LARGE || type?.name === undefined || this.isMissing) return Buffer.alloc(0);
+    const count = Math.max(type.size?.(this.#open) ?? 0, others === 0 ? 0 : elements.length + others);
+    return encodeSample(type.name, count, this.each());
   }
 
   savepoint(): () => void {

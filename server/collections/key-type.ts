@@ -115,6 +115,8 @@ export interface KeyType<T> {
   /** Whether it takes the place of whatever is there, also of a large collection. */
   readonly replaces?: boolean;
   isMissing(open: T): boolean;
+  /** How many elements a collection has. */
+  size?(open: T): number;
   elements(open: T): readonly Element[];
   /** The same, one by one. */
   each?(open: T): Iterable<Element>;
@@ -159,6 +161,7 @@ export function collectionType<T extends Open>(
       return type === name ? make(living(elements, held), writing, 0) : undefined;
     },
     isMissing: ({ size }) => size === 0,
+    size: ({ size }) => size,
     elements: (open) => open.elements(),
     each: (open) => open.each(),
     copy: (open, elements) => open.copy(elements),

@@ -1,15 +1,15 @@
 import type { Element } from '../../cluster/version/collection.js';
+import { InOrder } from './in-order.js';
 import { type Changes, collectionType, type Open, type Writing } from './key-type.js';
 import { firstPlace, outerPlace, placeBetween, placesWithin, placeWithin } from './places.js';
-import { Ranked, takeByName } from './ranked.js';
 import { ITEMS_A_STEP, type Work } from './work.js';
 
 export class List implements Open {
-  readonly #elements: Ranked<Element>;
+  readonly #elements: InOrder;
   readonly #writing: Writing;
 
   constructor(elements: readonly Element[], writing: Writing) {
-    this.#elements = new Ranked(elements);
+    this.#elements = new InOrder(elements);
     this.#writing = writing;
   }
 
@@ -26,9 +26,9 @@ export class List implements Open {
     for (const { value } of this.#elements.from(index, isBack)) yield value;
   }
 
-  /** So many elements from this index on. */
-  some(index: number, count: number): readonly Element[] {
-    return this.#elements.some(index, count);
+  /** So many values from this index on. None may be written meanwhile. */
+  some(index: number, count: number): Iterable<Buffer> {
+    return this.#elements.values(index, count);
   }
 
   /** Pushes one value after the other to the left end or the right one. */
@@ -59,7 +59,7 @@ export class List implements Open {
   /** Replaces the value at an index that exists. */
   set(index: number, value: Buffer): void {
     const held = this.#elements.at(index);
-    if (held !== undefined) this.#elements.replace(index, this.#writing.element(held.name, value, 0, undefined, held));
+    if (held !== undefined) this.#elements.put(this.#writing.element(held.name, value, 0, undefined, held));
   }
 
   /** Inserts a value before the one at `index`. */
@@ -79,11 +79,11 @@ export class List implements Open {
   }
 
   elements(): readonly Element[] {
-    return [...this.#elements];
+    return this.#elements.all();
   }
 
   each(): Iterable<Element> {
-    return this.#elements;
+    return this.#elements.from(0);
   }
 
   /** What two nodes write at once to one list stays apart, because the places are new. */
@@ -97,7 +97,7 @@ export class List implements Open {
   /** These elements with the names that they would get if they were pushed. It is not changed. It must have an element. */
   placedBehind(elements: Iterable<Element>): Iterable<Element> {
     const writer = this.#writer();
-    const place = outerPlace(this.some(this.size - 1, 1)[0].name, false, writer);
+    const place = outerPlace(this.#elements.at(this.size - 1)?.name ?? firstPlace(writer), false, writer);
     return (function* () {
       let index = 0;
       for (const { value, dot } of elements)
@@ -106,7 +106,7 @@ export class List implements Open {
   }
 
   take(changes: Changes): void {
-    takeByName(this.#elements, changes);
+    this.#elements.take(changes);
   }
 
   #writer(): number {

@@ -1,34 +1,30 @@
 /** Names that are drawn by chance. */
-import { type Scatterable, ScatteredNames } from './scattered-names.js';
-import type { Work } from './work.js';
+import type { ByName } from './by-name.js';
+import { eachOf, ITEMS_A_STEP, type Work } from './work.js';
 
-/** If fewer than one of so many names are drawn, and there are more, nobody looks at all of them. */
-const FEW_OF = 32;
-const FEW_NAMES = 1_024;
-
-interface Drawable extends Scatterable {
+interface Drawable {
+  readonly byName: ByName;
   names(): Iterable<string>;
 }
 
 /** So many different names, in their own order if these are all. Negative: so many that may repeat. */
 export function* drawn(from: Drawable, count: number): Work<readonly string[]> {
-  const { size } = from;
-  if (size === 0 || count >= size) return [...from.names()];
-  if (size > FEW_NAMES && Math.abs(count) * FEW_OF < size) {
-    const names = yield* ScatteredNames.of(from);
-    if (count < 0) return Array.from({ length: -count }, () => names.draw());
-    const different = new Set<string>();
-    while (different.size < count) different.add(names.draw());
-    return [...different];
+  const { size } = from.byName;
+  const names: string[] = [];
+  if (size === 0 || count >= size) {
+    yield* eachOf(from.names(), (name) => names.push(name));
+    return names;
   }
-  const names = [...from.namesInAnyOrder()];
-  if (count < 0) return Array.from({ length: -count }, () => names[lot(size)]);
-  // The beginning of a shuffle (Fisher and Yates).
-  for (let place = 0; place < count; place++) {
-    const other = place + lot(size - place);
-    [names[place], names[other]] = [names[other], names[place]];
+  const nameAt = from.byName.nameByRank();
+  // The beginning of a shuffle (Fisher and Yates) of the ranks, of which only the moved ones are kept.
+  const moved = new Map<number, number>();
+  for (let place = 0; place < Math.abs(count); place++) {
+    const other = count < 0 ? lot(size) : place + lot(size - place);
+    names.push(nameAt(moved.get(other) ?? other));
+    if (count > 0) moved.set(other, moved.get(place) ?? place);
+    if (names.length % ITEMS_A_STEP === 0) yield;
   }
-  return names.slice(0, count);
+  return names;
 }
 
 function lot(end: number): number {

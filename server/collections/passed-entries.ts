@@ -28,6 +28,18 @@ export class PassedEntries {
     ranges.splice(from, to - from, low, high);
   }
 
+  /** Whether it has all numbers that the other has. */
+  covers(other: PassedEntries): boolean {
+    return [...other.#ranges].every(([writer, theirs]) => {
+      const ranges = this.#ranges.get(writer) ?? [];
+      return theirs.every((first, at) => {
+        if (at % 2 === 1) return true;
+        const place = placeOf(ranges, theirs[at + 1]);
+        return place < ranges.length && ranges[place] <= first;
+      });
+    });
+  }
+
   clear(): void {
     this.#ranges.clear();
   }

@@ -86,21 +86,6 @@ export class Ranked<T> implements Iterable<T> {
     return this.from(0);
   }
 
-  /** So many items from this rank on. */
-  some(rank: number, count: number): T[] {
-    if (rank < 0 || rank >= this.#size) return [];
-    let [index, place] = this.#find(rank);
-    const first = this.#blocks[index]?.slice(place, place + count) ?? [];
-    if (first.length === count) return first;
-    const parts = [first];
-    for (let left = count - first.length; left > 0 && ++index < this.#blocks.length; left -= place) {
-      const part = this.#blocks[index]?.slice(0, left) ?? [];
-      place = part.length;
-      parts.push(part);
-    }
-    return parts.flat();
-  }
-
   /** The items from this rank on, or back from it. None may come or go meanwhile. */
   *from(rank: number, isBack = false): Generator<T, void> {
     if (rank < 0 || rank >= this.#size) return;
@@ -129,20 +114,5 @@ export class Ranked<T> implements Iterable<T> {
       left -= length;
     }
     return [this.#blocks.length - 1, left];
-  }
-}
-
-/** Puts, replaces and removes items that are in the order of their names. Undefined ones are removed. */
-export function takeByName<T extends { readonly name: string }>(
-  items: Ranked<T>,
-  changes: Iterable<readonly [string, T | undefined]>,
-): void {
-  for (const [name, item] of changes) {
-    const rank = items.rankOf((other) => other.name < name);
-    const isThere = items.at(rank)?.name === name;
-    if (item === undefined) {
-      if (isThere) items.remove(rank);
-    } else if (isThere) items.replace(rank, item);
-    else items.insert(rank, item);
   }
 }

@@ -1,12 +1,10 @@
 /** Sorted sets: members in the order of their scores, then of their bytes. */
+import { countFirst } from '../../cluster/count-first.js';
 import type { Element } from '../../cluster/version/collection.js';
-import type { Dot } from '../../cluster/version/object.js';
 import { added, type Sums } from '../../cluster/version/sums.js';
+import { ByName } from './by-name.js';
 import { type Changes, collectionType, type Open, type Writing } from './key-type.js';
-import { Ranked } from './ranked.js';
-import type { Scatterable, ScatteredNames } from './scattered-names.js';
-import { sorted } from './sorted.js';
-import { eachOf, type Work, workNow } from './work.js';
+import { ITEMS_A_STEP, type Work } from './work.js';
 
 const SCORE_BYTES = 8;
 
@@ -16,37 +14,29 @@ export interface Member {
   readonly score: number;
 }
 
-export class SortedSet implements Open, Scatterable {
-  /** Where each member is in the next three: an object for each would take as much memory as all of them. */
-  readonly #places = new Map<string, number>();
-  readonly #names: string[] = [];
-  readonly #scores: number[] = [];
-  readonly #dots: Dot[] = [];
-  /** Places of members that are no more. */
-  readonly #free: number[] = [];
-  /** Of members to whose score something was added. */
-  readonly #sums = new Map<string, Sums>();
+export class SortedSet implements Open {
+  /** Only for reading. Once the members are packed, it has their order too. */
+  readonly byName: ByName;
   readonly #writing: Writing;
   readonly #others: number;
-  /** Places, in the order of the members. Made when it is first needed. */
-  #ranked: Ranked<number> | undefined;
-  scattered: ScatteredNames | undefined;
+  /** The order of few members. Made when it is first needed. */
+  #few: Member[] | undefined;
 
   /** `others`: see `KeyHeld`. */
   constructor(elements: readonly Element[], writing: Writing, others = 0) {
     this.#others = others;
-    for (const element of elements) this.#keep(element);
+    this.byName = new ByName(elements, scoreOf);
     this.#writing = writing;
   }
 
   get size(): number {
-    return this.#places.size + this.#others;
+    return this.byName.size + this.#others;
   }
 
   /** Undefined: it is no member. */
   score(name: string): number | undefined {
-    const place = this.#places.get(name);
-    return place === undefined ? undefined : this.#scores[place];
+    const value = this.byName.value(name);
+    return value && scoreOf(value);
   }
 
   /** Whether all members have one score. Then they are in the order of their names. */
@@ -56,58 +46,18 @@ export class SortedSet implements Open, Scatterable {
 
   /** Adds a member, or gives it another score. There is no -0. */
   set(name: string, given: number): void {
-    this.#set(name, given);
+    this.#set(name, given, this.byName.get(name));
   }
 
   /** Gives a member the score that it has once `by` was added. */
   increase(name: string, score: number, by: number): void {
-    const { dot } = this.#writing;
-    this.#set(name, score, added('zset', this.#element(name), String(by), dot));
-  }
-
-  #set(name: string, given: number, sums?: Sums): void {
-    this.#put(this.#writing.element(name, bytesOf(given + 0), 0, sums, this.#element(name)));
-  }
-
-  #put(element: Element): void {
-    const { name } = element;
-    if (this.#places.has(name)) this.#leaveOrder(name);
-    else this.scattered?.add(name);
-    const place = this.#keep(element);
-    this.#ranked?.insert(this.#ranked.rankOf(this.#isBefore(place)), place);
-  }
-
-  /** Returns its place. */
-  #keep({ name, value, dot, sums }: Element): number {
-    const place = this.#places.get(name) ?? this.#free.pop() ?? this.#names.length;
-    this.#places.set(name, place);
-    this.#names[place] = name;
-    this.#scores[place] = value.readDoubleLE(0);
-    this.#dots[place] = dot;
-    if (sums !== undefined) this.#sums.set(name, sums);
-    else if (this.#sums.size > 0) this.#sums.delete(name);
-    return place;
-  }
-
-  #element(name: string): Element | undefined {
-    const place = this.#places.get(name);
-    return place === undefined ? undefined : this.#elementAt(place);
-  }
-
-  #elementAt(place: number): Element {
-    const name = this.#names[place];
-    const sums = this.#sums.get(name);
-    const element = { name, value: bytesOf(this.#scores[place]), dot: this.#dots[place], expiryMs: 0 };
-    return sums === undefined ? element : { ...element, sums };
-  }
-
-  #memberAt(place: number): Member {
-    return { name: this.#names[place], score: this.#scores[place] };
+    const held = this.byName.get(name);
+    this.#set(name, score, held, added('zset', held, String(by), this.#writing.dot));
   }
 
   /** Returns whether it was a member. */
   delete(name: string): boolean {
-    const element = this.#element(name);
+    const element = this.byName.get(name);
     if (element === undefined) return false;
     this.#writing.deleted(element);
     this.#remove(name);
@@ -123,106 +73,117 @@ export class SortedSet implements Open, Scatterable {
 
   /** Removes so many members from this rank on, and returns them in their order. */
   *removeAt(rank: number, count: number): Work<readonly Member[]> {
-    const places = this.#inOrder().some(rank, count);
     const removed: Member[] = [];
-    yield* eachOf(places, (place) => {
-      removed.push(this.#memberAt(place));
-      this.#writing.deleted(this.#elementAt(place));
-      this.#ranked?.remove(rank);
-      this.#leave(place);
-    });
+    for (let member = this.at(rank); member !== undefined && removed.length < count; member = this.at(rank)) {
+      this.delete(member.name);
+      if (removed.push(member) % ITEMS_A_STEP === 0) yield;
+    }
     return removed;
   }
 
   /** How many members come before this one. */
   rank(name: string): number | undefined {
-    const place = this.#places.get(name);
-    return place === undefined ? undefined : this.#inOrder().rankOf(this.#isBefore(place));
+    const score = this.score(name);
+    if (score === undefined) return undefined;
+    const order = this.byName.packed?.byValue;
+    if (order === undefined) return this.#countBefore({ name, score });
+    order.seek(score, name);
+    return order.rank;
   }
 
   /** How many members, from the first in order, fulfil a condition that no later one does. */
   countBefore(isFirst: (member: Member) => boolean): number {
-    return this.#inOrder().rankOf((place) => isFirst(this.#memberAt(place)));
+    const { packed } = this.byName;
+    if (packed === undefined) {
+      const few = this.#inOrder();
+      return countFirst(few.length, (rank) => isFirst(few[rank]));
+    }
+    packed.byValue.seekBy((score, place) => isFirst({ name: packed.records.name(place), score }));
+    return packed.byValue.rank;
   }
 
   at(rank: number): Member | undefined {
-    const place = this.#inOrder().at(rank);
-    return place === undefined ? undefined : this.#memberAt(place);
+    const { packed } = this.byName;
+    if (packed === undefined) return this.#inOrder()[rank];
+    if (rank < 0 || rank >= packed.size) return undefined;
+    const { byValue, records } = packed;
+    byValue.seekRank(rank);
+    return { name: records.name(byValue.place), score: byValue.key };
   }
 
   /** The members from this rank on, or back from it. None may be written meanwhile. */
   *from(rank: number, isBack = false): Generator<Member, void> {
-    for (const place of this.#inOrder().from(rank, isBack)) yield this.#memberAt(place);
+    const { packed } = this.byName;
+    if (packed !== undefined) {
+      yield* packed.byValue.from(rank, isBack, (place, score) => ({ name: packed.records.name(place), score }));
+      return;
+    }
+    const few = this.#inOrder();
+    for (let at = rank; at >= 0 && at < few.length; at += isBack ? -1 : 1) yield few[at];
   }
 
   /** In order. */
   *names(): Generator<string, void> {
-    for (const place of this.#inOrder()) yield this.#names[place];
-  }
-
-  namesInAnyOrder(): IterableIterator<string> {
-    return this.#places.keys();
+    for (const { name } of this.from(0)) yield name;
   }
 
   elements(): readonly Element[] {
     return [...this.each()];
   }
 
-  *each(): Generator<Element, void> {
-    // So that the order is soon made again.
-    for (const place of this.#ranked ?? this.#places.values()) yield this.#elementAt(place);
+  /** In order where that is known, so that it is soon made again. */
+  each(): Iterable<Element> {
+    const { byName } = this;
+    const { packed } = byName;
+    if (packed !== undefined) return packed.byValue.from(0, false, (place) => packed.records.element(place));
+    return this.#few?.flatMap(({ name }) => byName.get(name) ?? []) ?? byName.each();
   }
 
   copy(elements: readonly Element[]): void {
-    for (const { name, value } of elements) this.#set(name, value.readDoubleLE(0));
+    for (const { name, value } of elements) this.set(name, scoreOf(value));
+  }
+
+  #set(name: string, given: number, held: Element | undefined, sums?: Sums): void {
+    this.#put(this.#writing.element(name, bytesOf(given + 0), 0, sums, held));
+  }
+
+  #put(element: Element): void {
+    const { name, value } = element;
+    this.#leaveOrder(name);
+    this.byName.put(element);
+    if (this.byName.packed !== undefined) this.#few = undefined;
+    if (this.#few === undefined) return;
+    const member = { name, score: scoreOf(value) };
+    this.#few.splice(this.#countBefore(member), 0, member);
   }
 
   #remove(name: string): void {
-    const place = this.#places.get(name);
-    if (place === undefined) return;
     this.#leaveOrder(name);
-    this.#leave(place);
-  }
-
-  #leave(place: number): void {
-    const name = this.#names[place];
-    this.#places.delete(name);
-    this.#sums.delete(name);
-    this.#names[place] = '';
-    this.#free.push(place);
-    this.scattered?.remove(name);
+    this.byName.delete(name);
   }
 
   #leaveOrder(name: string): void {
-    const place = this.#places.get(name);
-    if (place !== undefined) this.#ranked?.remove(this.#ranked.rankOf(this.#isBefore(place)));
+    const rank = this.#few && this.rank(name);
+    if (rank !== undefined) this.#few?.splice(rank, 1);
   }
 
-  #inOrder(): Ranked<number> {
-    if (this.#ranked === undefined) workNow(this.putInOrder());
-    return this.#ranked ?? new Ranked();
+  #countBefore(member: Member): number {
+    return this.countBefore((other) => inOrderOfScores(other, member) < 0);
   }
 
-  /** Prepares for whoever needs the order. That may take long. */
-  *putInOrder(): Work<void> {
-    if (this.#ranked !== undefined) return;
-    const names = this.#names;
-    const scores = this.#scores;
-    const isBefore = (a: number, b: number) => (scores[a] === scores[b] ? names[a] < names[b] : scores[a] < scores[b]);
-    const compare = (a: number, b: number) => (isBefore(a, b) ? -1 : 1);
-    this.#ranked = new Ranked(yield* sorted([...this.#places.values()], compare));
-  }
-
-  #isBefore(place: number): (other: number) => boolean {
-    const names = this.#names;
-    const scores = this.#scores;
-    const name = names[place];
-    const score = scores[place];
-    return (other) => scores[other] < score || (scores[other] === score && names[other] < name);
+  #inOrder(): readonly Member[] {
+    this.#few ??= Array.from(this.byName.each(), ({ name, value }) => ({ name, score: scoreOf(value) })).sort(
+      inOrderOfScores,
+    );
+    return this.#few;
   }
 }
 
 export const SORTED_SET = collectionType('zset', (...given) => new SortedSet(...given));
+
+function scoreOf(value: Buffer): number {
+  return value.readDoubleLE(0);
+}
 
 function bytesOf(score: number): Buffer {
   const value = Buffer.allocUnsafe(SCORE_BYTES);

@@ -1,12 +1,12 @@
 /** Arrays: values at indexes of 64 bits, with holes between them, and a cursor (`array-names.ts`). */
 import { ARRAY_CURSOR, type Element } from '../../cluster/version/collection.js';
 import { indexBytes, indexOfName, nameOfIndex } from './array-names.js';
+import { InOrder } from './in-order.js';
 import { type Changes, collectionType, type Open, type Writing } from './key-type.js';
-import { Ranked, takeByName } from './ranked.js';
 
 export class SparseArray implements Open {
   /** By index, without the cursor. */
-  readonly #elements: Ranked<Element>;
+  readonly #elements: InOrder;
   readonly #writing: Writing;
   readonly #others: number;
   #cursor: Element | undefined;
@@ -14,7 +14,7 @@ export class SparseArray implements Open {
   /** `others`: see `KeyHeld`. The cursor is never among them. */
   constructor(elements: readonly Element[], writing: Writing, others = 0) {
     const indexed = elements.filter(({ name }) => name !== ARRAY_CURSOR);
-    this.#elements = new Ranked(indexed.sort((a, b) => (a.name < b.name ? -1 : 1)));
+    this.#elements = new InOrder(indexed.sort((a, b) => (a.name < b.name ? -1 : 1)));
     this.#cursor = elements.find(({ name }) => name === ARRAY_CURSOR);
     this.#writing = writing;
     this.#others = others;
@@ -42,9 +42,7 @@ export class SparseArray implements Open {
   }
 
   get(index: bigint): Buffer | undefined {
-    const name = nameOfIndex(index);
-    const element = this.#elements.at(this.#rankOf(name));
-    return element?.name === name ? element.value : undefined;
+    return this.#elements.get(nameOfIndex(index))?.value;
   }
 
   set(index: bigint, value: Buffer): void {
@@ -53,7 +51,7 @@ export class SparseArray implements Open {
 
   /** Deletes the element of this name, if there is one. The cursor goes with the last one. */
   remove(name: string): void {
-    const rank = this.#rankOf(name);
+    const rank = this.#elements.countBefore(name);
     const element = this.#elements.at(rank);
     if (element?.name !== name) return;
     this.#writing.deleted(element);
@@ -74,15 +72,17 @@ export class SparseArray implements Open {
   between(start: bigint, end: bigint, limit = Number.POSITIVE_INFINITY): readonly Element[] {
     const [first, behind] = this.#ranksOf(start, end);
     const count = Math.min(limit, behind - first);
-    return start <= end ? this.#elements.some(first, count) : this.#elements.some(behind - count, count).reverse();
+    const found: Element[] = [];
+    for (const element of this.#elements.from(start <= end ? first : behind - 1, start > end)) {
+      if (found.length >= count) break;
+      found.push(element);
+    }
+    return found;
   }
 
   take(changes: Changes): void {
     if (changes.has(ARRAY_CURSOR)) this.#cursor = changes.get(ARRAY_CURSOR);
-    takeByName(
-      this.#elements,
-      [...changes].filter(([name]) => name !== ARRAY_CURSOR),
-    );
+    this.#elements.take([...changes].filter(([name]) => name !== ARRAY_CURSOR));
   }
 
   elements(): readonly Element[] {
@@ -90,7 +90,7 @@ export class SparseArray implements Open {
   }
 
   *each(): Iterable<Element> {
-    yield* this.#elements;
+    yield* this.#elements.from(0);
     if (this.#cursor !== undefined && this.size > 0) yield this.#cursor;
   }
 
@@ -102,19 +102,12 @@ export class SparseArray implements Open {
   }
 
   #put(name: string, value: Buffer): void {
-    const rank = this.#rankOf(name);
-    const held = this.#elements.at(rank);
-    if (held?.name === name) this.#elements.replace(rank, this.#writing.element(name, value, 0, undefined, held));
-    else this.#elements.insert(rank, this.#writing.element(name, value));
-  }
-
-  #rankOf(name: string): number {
-    return this.#elements.rankOf((element) => element.name < name);
+    this.#elements.put(this.#writing.element(name, value, 0, undefined, this.#elements.get(name)));
   }
 
   #ranksOf(start: bigint, end: bigint): readonly [first: number, behind: number] {
     const [low, high] = start <= end ? [start, end] : [end, start];
-    return [this.#rankOf(nameOfIndex(low)), this.#rankOf(nameOfIndex(high + 1n))];
+    return [this.#elements.countBefore(nameOfIndex(low)), this.#elements.countBefore(nameOfIndex(high + 1n))];
   }
 }
 

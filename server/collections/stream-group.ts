@@ -8,15 +8,25 @@
  *
  * So an entry that comes late, below the last id, is known as one that the group never had.
  */
+import { byName } from '../../cluster/coordinator/collections/element-runs.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { FieldReader, FieldWriter } from '../../cluster/wire/byte-fields.js';
 import { DeliveryOrder } from './delivery-order.js';
 import { NEW_CONSUMER } from './key-facts.js';
+import type { Changes } from './key-type.js';
 import { PassedEntries } from './passed-entries.js';
 import { type Consumer, decodePending, encodePending, type Pending } from './pending-entry.js';
 import { Ranked } from './ranked.js';
 import { LOWEST_ID } from './stream-id.js';
-import { entryNumber, entryWriter, groupPart, isOfSameWriter, PART, type StreamParts } from './stream-parts.js';
+import {
+  entryId,
+  entryNumber,
+  entryWriter,
+  groupPart,
+  isOfSameWriter,
+  PART,
+  type StreamParts,
+} from './stream-parts.js';
 
 const ID_BYTES = 16;
 const CONSUMER_BYTES = 16;
@@ -28,7 +38,7 @@ export class Group {
   entriesRead: number | undefined;
   readonly pending = new Ranked<Pending>();
   readonly #consumers = new Map<string, Consumer>();
-  readonly #passed = new PassedEntries();
+  #passed = new PassedEntries();
   readonly #parts: StreamParts;
   /** The names of the elements that say what it has had. Without one, the group does not exist. */
   readonly #notes = new Set<string>();
@@ -46,13 +56,24 @@ export class Group {
     return this.#notes.size > 0;
   }
 
-  /** What it has had is told anew. */
-  forgetNotes(): void {
+  /**
+   * What it has had is told anew. Returns what is to be called then, with the entries that have changed and those between two ids: only these can
+   * have become late, unless it has gone back.
+   */
+  forgetNotes(): (changed: Changes, between: (start: string, end: string) => Iterable<Element>) => void {
+    const [late, passed, lastId] = [this.#late, this.#passed, this.lastId];
     this.#notes.clear();
-    this.#passed.clear();
+    this.#passed = new PassedEntries();
     this.#late = undefined;
     this.lastId = LOWEST_ID;
     this.entriesRead = undefined;
+    return (changed, between) => {
+      if (late === undefined || this.lastId < lastId || !this.#passed.covers(passed)) return;
+      const kept = [...late].filter(({ name }) => !changed.has(name));
+      const come = [...changed.values()].flatMap((entry) => (entry && entryId(entry) <= lastId ? [entry] : []));
+      const earlier = this.#missedOf([...kept, ...come].sort(byName));
+      this.#late = new Ranked([...earlier, ...this.#missedOf(between(lastId, this.lastId))]);
+    };
   }
 
   /** Takes an element that was there before. */

@@ -1,16 +1,16 @@
 /** Streams: entries in the order of their ids, and groups of consumers that read them. */
 import type { Element } from '../../cluster/version/collection.js';
+import { InOrder } from './in-order.js';
 import { QUIET, TRIMMED } from './key-facts.js';
 import { type Changes, collectionType, type Open, type Writing } from './key-type.js';
 import { type Insertion, Producers } from './producers.js';
-import { Ranked, takeByName } from './ranked.js';
 import { StreamCounts } from './stream-counts.js';
 import { Group } from './stream-group.js';
 import { HIGHEST_ID, LOWEST_ID } from './stream-id.js';
 import { entryId, entryValue, PART, StreamParts, splitGroupPart } from './stream-parts.js';
 
 export class Stream implements Open {
-  readonly #entries: Ranked<Element>;
+  readonly #entries: InOrder;
   readonly #writing: Writing;
   readonly #parts: StreamParts;
   #counts: StreamCounts;
@@ -36,7 +36,7 @@ export class Stream implements Open {
     }
     // Small ones that have merged are in no order.
     if (!isInOrder) entries.sort((a, b) => (a.name < b.name ? -1 : 1));
-    this.#entries = new Ranked(entries);
+    this.#entries = new InOrder(entries);
   }
 
   /** Of all elements. A stream without entries can exist. */
@@ -126,20 +126,17 @@ export class Stream implements Open {
   }
 
   entry(id: string): Element | undefined {
-    const entry = this.#entries.at(this.countBefore(id));
-    return entry !== undefined && entryId(entry) === id ? entry : undefined;
+    return this.#entries.get(PART.entry + id);
   }
 
   /** How many entries have lower ids. */
   countBefore(id: string): number {
-    const name = PART.entry + id;
-    return this.#entries.rankOf((entry) => entry.name < name);
+    return this.#entries.countBefore(PART.entry + id);
   }
 
   /** How many entries have ids up to this one. */
   countUpTo(id: string): number {
-    const name = PART.entry + id;
-    return this.#entries.rankOf((entry) => entry.name <= name);
+    return this.#entries.countBefore(`${PART.entry}${id}\0`);
   }
 
   /** The entries from this rank on, or back from it. None may be written meanwhile. */
@@ -251,12 +248,12 @@ export class Stream implements Open {
   }
 
   elements(): readonly Element[] {
-    return [...this.#parts.all(), ...this.#entries];
+    return [...this.#parts.all(), ...this.#entries.all()];
   }
 
   *each(): Generator<Element, void> {
     yield* this.#parts.all();
-    yield* this.#entries;
+    yield* this.#entries.from(0);
   }
 
   copy(elements: readonly Element[]): void {
@@ -269,11 +266,12 @@ export class Stream implements Open {
       if (name.startsWith(PART.entry)) entries.set(name, element);
       else this.#takePart(name, element);
     }
-    takeByName(this.#entries, entries);
+    this.#entries.take(entries);
     // What follows from all notes together, and from the entries, is worked out anew.
     this.#counts = new StreamCounts(this.#parts);
-    for (const group of this.#groups.values()) group.forgetNotes();
+    const renewals = Array.from(this.#groups.values(), (group) => group.forgetNotes());
     for (const note of this.#parts.notes.values()) this.#takeNote(note);
+    for (const renew of renewals) renew(entries, (start, end) => this.between(start, end));
   }
 
   /** Undefined: it is gone. */

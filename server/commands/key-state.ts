@@ -1,6 +1,14 @@
 /** Whether a key has changed since it was read. */
+import type { CommandDone } from '../../cluster/coordinator/asking/command-batch.js';
+import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { decodeObject, encodeClock, type ObjectBytes } from '../../cluster/version/codec.js';
+import { decodeCollection } from '../../cluster/version/collection.js';
+import { newestKind } from '../../cluster/version/encoded.js';
+import { COLLECTION, LARGE } from '../../cluster/version/kinds.js';
+import { encodeRequest } from '../collections/key-function.js';
+import { MOMENT } from '../collections/sample.js';
 import type { Server } from '../server.js';
 import { shownString } from './shown-sibling.js';
 
@@ -17,4 +25,51 @@ export function stateOf(server: Server, address: Address, object: ObjectBytes | 
 
 export function isThere(state: string): boolean {
   return state.startsWith(THERE);
+}
+
+/** How a key was when it was read. */
+export interface KeyMark {
+  readonly state: string;
+  /** Of a large collection, whose elements change without its own row and so without its state: see `MOMENT`. */
+  readonly moment?: number;
+}
+
+/** Reads how a key is. `done` may be called during this call. */
+export function markKey(
+  server: Server,
+  keys: Keys,
+  address: Address,
+  done: (failure: Failure | undefined, mark: KeyMark) => void,
+): void {
+  keys.get(address, undefined, (_state, failure, object) => {
+    const state = stateOf(server, address, object);
+    if (failure !== undefined || object === undefined || newestKind(object) !== LARGE) return done(failure, { state });
+    const answered: CommandDone = (failed, reply) => {
+      const [, counter] = /^:(\d+)/.exec(reply?.toString('latin1') ?? '') ?? [];
+      // A lead of an older version tells none.
+      done(failed, { state, moment: counter === undefined ? server.node.hybridClock.next() : Number(counter) });
+    };
+    keys.command(address, encodeRequest([MOMENT], 2), answered, { isNext: true, isShared: false });
+  });
+}
+
+/**
+ * Whether elements of a large collection were written since it was marked. `object`: as a transaction has it, whose node has the rows, or has got all
+ * elements from the lead.
+ */
+export function hasNewElements(
+  { node }: Server,
+  within: Keys,
+  address: Address,
+  object: ObjectBytes | undefined,
+  { moment }: KeyMark,
+): boolean {
+  if (moment === undefined || object === undefined) return false;
+  const [newest] = decodeObject(object).siblings;
+  if (newest?.kind !== LARGE && newest?.kind !== COLLECTION) return false;
+  // What operations of other clients have changed in the same transaction has no rows yet.
+  const open = within.isOpen(address) ? within.openKey(address, false) : undefined;
+  if (open !== undefined && open.changes()?.size !== 0) return true;
+  const clock = newest.kind === LARGE ? node.replica.elements.clock(address) : decodeCollection(newest.value).clock;
+  return [...clock.values()].some((counter) => counter > moment);
 }

@@ -142,6 +142,15 @@ export function* getStep(keys: Keys, address: Address): Steps<Read> {
 const getHead: typeof getWhole = (keys, address, done) =>
   keys.get(address, undefined, (_state, failure, object) => done(failure, object));
 
+/** As `getStep`, without the elements of a large collection. */
+export function* headStep(keys: Keys, address: Address): Steps<Read> {
+  const read = yield (answer) =>
+    getHead(keys, address, (failure, object) =>
+      answer({ failure, object: object && Buffer.from(object) } satisfies Read),
+    );
+  return read as Read;
+}
+
 /** Reads many keys, some at a time. `take` may use each object only during the call, and returns whether to go on. */
 export function* getEach(
   keys: Keys,

@@ -24,6 +24,8 @@ export interface WatchedKey {
   readonly address: Address;
   /** Stands for the versions that the replicas held. */
   readonly state: string;
+  /** See `KeyMark`. */
+  readonly moment?: number;
 }
 
 /** The keys that a client watches until its next `EXEC`. */

@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto';
-import { getHeapStatistics } from 'node:v8';
 import { OPEN_ELEMENT_BYTES } from '../../cluster/coordinator/collections/limits.js';
 import { parseSeed } from '../../cluster/membership/peer-text.js';
 import { type MembershipPlan, planOf } from '../../cluster/membership/plan.js';
@@ -12,12 +11,12 @@ import {
 import type { NodeOptions } from '../../cluster/options.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import { evictionPolicy } from '../admission/eviction.js';
-import { cacheBytes } from '../config/cache-bytes.js';
+import { cacheBytes, memoryAllowed } from '../config/cache-bytes.js';
 import { type Config, standsAlone } from '../config/config.js';
 import { ConfigError } from '../config/config-lines.js';
 
 const SECRET_BYTES = 32;
-const HEAP_SHARE_FOR_OPEN = 0.7;
+const MEMORY_SHARE_FOR_OPEN = 0.5;
 
 /**
  * The options of the node, from the configuration. A node that stands alone listens for no peers and needs no secret.
@@ -67,9 +66,9 @@ export function settingsOfNode(config: Config): Omit<NodeOptions, 'membership' |
   };
 }
 
-/** V8 ends a process whose heap is full, so collections may take a part of it. A `Map` has no more than 2^24 entries. */
+/** Commands such as `SUNION` gather names in a `Set`, which has no more than 2^24 entries. */
 function openElementsMax(): number {
-  const bytes = getHeapStatistics().heap_size_limit * HEAP_SHARE_FOR_OPEN;
+  const bytes = memoryAllowed() * MEMORY_SHARE_FOR_OPEN;
   return Math.floor(Math.min(bytes / OPEN_ELEMENT_BYTES, 2 ** 24));
 }
 

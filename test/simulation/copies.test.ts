@@ -23,6 +23,8 @@ function copy(story: Story, machine: Machine, from: string, to: string, replaces
   return story.transact(machine, [from, to], async (within) => {
     const [source, target] = [from, to].map((key) => within.addressOf(DB, Buffer.from(key)));
     const open = source && within.openKey(source, false);
+    // It runs again, with the elements.
+    if (within.missing?.length) return;
     if (open === undefined || target === undefined) throw new Error('the source is not there');
     await new Promise((resolve) =>
       runSteps(

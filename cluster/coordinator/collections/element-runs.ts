@@ -5,10 +5,13 @@
  * The value of such a row is a collection of its own (`version/collection.ts`). So two versions of a run, from both sides of a cut, merge as
  * small ones do, and what one side has removed stays removed.
  */
+import { UNPACKED_MAX } from '../../packed/packed-elements.js';
+import { PackedMap, type Packing } from '../../packed/packed-map.js';
 import type { Address } from '../../ring/address.js';
 import type { ActorId } from '../../version/actor.js';
 import {
   type CollectionType,
+  decodeCollection,
   type Element,
   encodeCollection,
   encodeSeen,
@@ -18,7 +21,7 @@ import type { Written } from '../../version/encoded.js';
 import { COLLECTION } from '../../version/kinds.js';
 import type { VersionVector } from '../../version/object.js';
 import type { Routes } from '../routes.js';
-import { RUN_BYTES_MAX, RUN_ELEMENT_BYTES } from './limits.js';
+import { LOOSE_RUNS_MAX, RUN_BYTES_MAX, RUN_ELEMENT_BYTES } from './limits.js';
 
 /** What a row becomes: its name and its value. */
 export type RowWritten = readonly [row: string, written: Written];
@@ -31,22 +34,48 @@ export interface RowRead {
 }
 
 interface Run {
-  readonly row: string;
   /** There are so few that they are looked through. */
   elements: readonly Element[];
   readonly clock: Map<ActorId, number>;
 }
 
 /** Stands for the row of an element that shares it with no other. */
-const ALONE: Run = { row: '', elements: [], clock: new Map() };
+const ALONE = '';
+const NOTHING = Buffer.alloc(0);
+const SHARED_MAX = 255;
+
+/** The name of a row is nearly that of each element in it: how many bytes they share, and the rest. */
+const ROW_NAMES: Packing<string> = {
+  looseMax: UNPACKED_MAX,
+  pack(row, name) {
+    if (row === ALONE) return NOTHING;
+    let shared = 0;
+    while (shared < SHARED_MAX && shared < row.length && row.charCodeAt(shared) === name.charCodeAt(shared)) shared++;
+    const bytes = Buffer.allocUnsafe(1 + row.length - shared);
+    bytes[0] = shared;
+    for (let at = shared; at < row.length; at++) bytes[1 + at - shared] = row.charCodeAt(at);
+    return bytes;
+  },
+  unpack: (bytes, name) => (bytes.length === 0 ? ALONE : name.slice(0, bytes[0]) + bytes.toString('latin1', 1)),
+};
+
+const RUNS: Packing<Run> = {
+  looseMax: LOOSE_RUNS_MAX,
+  // The type makes no difference to the bytes of the elements.
+  pack: ({ elements, clock }) => encodeCollection({ type: 'list', clock, elements }),
+  unpack(bytes) {
+    const { elements, clock } = decodeCollection(bytes);
+    return { elements, clock: new Map(clock) };
+  },
+};
 
 /** Which elements of an open collection share a row. */
 export class ElementRuns {
   readonly type: CollectionType;
   /** By the name of the element. */
-  readonly #runs = new Map<string, Run>();
+  readonly #rows = new PackedMap(ROW_NAMES);
   /** By the name of the row. */
-  readonly #rows = new Map<string, Run>();
+  readonly #runs = new PackedMap(RUNS);
 
   private constructor(type: CollectionType) {
     this.type = type;
@@ -59,21 +88,21 @@ export class ElementRuns {
 
   /** How many elements there are. */
   get size(): number {
-    return this.#runs.size;
+    return this.#rows.size;
   }
 
   /** Takes note of a row that is there. */
   add(row: string, { elements, clock }: RowRead): void {
-    if (clock === undefined) for (const { name } of elements) this.#runs.set(name, ALONE);
+    if (clock === undefined) for (const { name } of elements) this.#rows.set(name, ALONE);
     else this.#begin(row, elements, clock);
   }
 
   /** Takes note of a row that was written elsewhere. Returns what has become of its elements. */
   change(row: string, read: RowRead): Map<string, Element | undefined> {
-    const names = this.#rows.get(row)?.elements.map(({ name }) => name) ?? (this.#runs.get(row) === ALONE ? [row] : []);
+    const names = this.#runs.get(row)?.elements.map(({ name }) => name) ?? (this.#rows.get(row) === ALONE ? [row] : []);
     const changes = new Map<string, Element | undefined>(names.map((name) => [name, undefined]));
-    for (const name of changes.keys()) this.#runs.delete(name);
-    this.#rows.delete(row);
+    for (const name of changes.keys()) this.#rows.delete(name);
+    this.#runs.delete(row);
     this.add(row, read);
     for (const element of read.elements) changes.set(element.name, element);
     return changes;
@@ -81,8 +110,8 @@ export class ElementRuns {
 
   /** The element with the name of the row that it shares, if it does. */
   placed(element: Element): Element {
-    const run = this.#runs.get(element.name);
-    return run === undefined || run === ALONE ? element : { ...element, row: run.row };
+    const row = this.#rows.get(element.name);
+    return row === undefined || row === ALONE ? element : { ...element, row };
   }
 
   /**
@@ -95,27 +124,29 @@ export class ElementRuns {
     writeAlone: (element: Element | undefined) => Written,
   ): RowWritten[] {
     const rows: RowWritten[] = [];
-    const runs = new Set<Run>();
+    const runs = new Map<string, Run>();
     const added: Element[] = [];
     for (const [name, element] of changes) {
-      const run = this.#runs.get(name);
-      if (run === undefined) {
+      const row = this.#rows.get(name);
+      if (row === undefined) {
         // What has come and gone since the last write never had a row.
         if (element !== undefined) added.push(element);
         continue;
       }
-      if (element === undefined) this.#runs.delete(name);
-      if (run === ALONE) rows.push([name, writeAlone(element)]);
+      if (element === undefined) this.#rows.delete(name);
+      if (row === ALONE) rows.push([name, writeAlone(element)]);
       else {
+        const run = runs.get(row) ?? this.#runs.get(row) ?? { elements: [], clock: new Map() };
         const others = run.elements.filter((other) => other.name !== name);
         run.elements = element === undefined ? others : [...others, element];
         if (element !== undefined) note(run.clock, element);
-        runs.add(run);
+        runs.set(row, run);
       }
     }
-    for (const run of runs) {
-      rows.push([run.row, writtenRun(this.type, run.elements, run.clock)]);
-      if (run.elements.length === 0) this.#rows.delete(run.row);
+    for (const [row, run] of runs) {
+      rows.push([row, writtenRun(this.type, run.elements, run.clock)]);
+      if (run.elements.length === 0) this.#runs.delete(row);
+      else this.#runs.set(row, run);
     }
     // What a stream has beside its entries is written again and again.
     const mayJoin = ({ name }: Element): boolean => joins && (this.type === 'list' || name.startsWith(STREAM_ENTRY));
@@ -123,7 +154,7 @@ export class ElementRuns {
       const [first] = some;
       const row = first.name;
       if (some.length === 1) {
-        this.#runs.set(row, ALONE);
+        this.#rows.set(row, ALONE);
         rows.push([row, writeAlone(first)]);
       } else rows.push([row, writtenRun(this.type, some, this.#begin(row, some).clock)]);
     }
@@ -132,12 +163,12 @@ export class ElementRuns {
 
   /** `clock`: all writes that it has seen besides those of its elements. */
   #begin(row: string, elements: readonly Element[], clock?: VersionVector): Run {
-    const run: Run = { row, elements, clock: new Map(clock) };
-    this.#rows.set(row, run);
+    const run: Run = { elements, clock: new Map(clock) };
     for (const element of elements) {
-      this.#runs.set(element.name, run);
+      this.#rows.set(element.name, row);
       note(run.clock, element);
     }
+    this.#runs.set(row, run);
     return run;
   }
 }

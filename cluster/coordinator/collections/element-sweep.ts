@@ -117,6 +117,7 @@ export class ElementSweep extends BackgroundLoop {
       waitedMs += SWEEP_FULL_PERIOD_MS;
       const isDue = waitedMs >= SWEEP_PERIOD_MS;
       if (!isDue && space.bytes < space.bytesMax) continue;
+      this.#node.turns.tidy();
       const owners = elements.owners();
       const names = new Set(owners.map(({ name }) => name));
       this.#looked = new Map([...this.#looked].filter(([name]) => names.has(name)));

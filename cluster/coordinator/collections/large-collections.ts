@@ -12,7 +12,7 @@ import { whenKnown } from '../../replica/when-known.js';
 import { type Address, elementsOf } from '../../ring/address.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../../version/codec.js';
 import { type Collection, type Element, encodeCollection, encodeSeen } from '../../version/collection.js';
-import { sameObject, type Written } from '../../version/encoded.js';
+import { newestKind, sameObject, type Written } from '../../version/encoded.js';
 import { COLLECTION, LARGE } from '../../version/kinds.js';
 import { decodeHead } from '../../version/large-collection.js';
 import { joinClocks, type VersionVector } from '../../version/object.js';
@@ -29,18 +29,22 @@ import { mergedInto } from './growth.js';
 import { LatelyGrown } from './lately-grown.js';
 import {
   AGREE_TRIES_MAX,
+  CHEAP_ELEMENTS_MAX,
   FOLLOWED_MAX,
   FULL_SHARE,
   HEAD_AGAIN_MS,
   HUGE_SHARE,
   NAMED_MAX,
   OPEN_ELEMENT_BYTES,
+  OPEN_IDLE_MS,
   OPEN_SHARE_MAX,
   OPENED_AT_ONCE,
   ROWS_WRITTEN_AT_ONCE,
+  RUN_ELEMENT_BYTES,
+  SAMPLE_ROWS,
   TAKEN_BYTES_MAX,
 } from './limits.js';
-import { isSoonRead, readNamed } from './named-elements.js';
+import { isSoonRead, readNamed, readSample } from './named-elements.js';
 
 /** What a turn has found of the key's own row. */
 export interface HeadHeld extends KeyHeld {
@@ -49,6 +53,7 @@ export interface HeadHeld extends KeyHeld {
 }
 
 export interface OpenCollection {
+  readonly address: Address;
   readonly key: OpenKey;
   /** The value of the key's own row, which says what is hidden. */
   readonly head: Buffer;
@@ -59,6 +64,8 @@ export interface OpenCollection {
   readonly expiries: ElementExpiries;
   /** Of a list or a stream. */
   readonly runs: ElementRuns | undefined;
+  /** When `tidy` first saw that nobody used it. Undefined: somebody has since. */
+  idleSinceMs: number | undefined;
   /** How many elements count as open. */
   count: number;
   /** The names of the rows that others have written since. */
@@ -94,8 +101,7 @@ const TOO_LONG: Failure = {
 /** The collection can't be opened. Commands that name the elements that they need still work. */
 export const TOO_MANY = {
   code: 'Refused',
-  reason:
-    'this key has too many elements for the memory of its node: start the nodes with NODE_OPTIONS=--max-old-space-size=8192, or more',
+  reason: 'this key has too many elements for the memory of its node: spread them over several keys',
 } as const satisfies Failure;
 const NOT_SOON: Failure = { code: 'Overloaded', reason: 'a collection keeps changing while it is read' };
 
@@ -134,11 +140,15 @@ export class LargeCollections {
   ): Promise<OpenCollection | Failure | undefined> {
     const { openWith, replica } = this.#node;
     const known = replica.elements.knownSummary(address);
-    if (openWith?.namesIn === undefined || (known !== undefined && isSoonRead(this.#node, known))) return undefined;
+    if (openWith?.namesIn === undefined) return undefined;
+    if (requests.length > 0 && requests.every((request) => openWith.takesSample?.(request))) {
+      return this.#sampled(address, held, openWith);
+    }
+    if (known !== undefined && isSoonRead(this.#node, known)) return undefined;
     const names = new Set<string>();
     let areCounted = false;
     for (const request of requests) {
-      const some = openWith.namesIn(request);
+      const some = openWith.takesSample?.(request) ? await this.#firstNames(address) : openWith.namesIn(request);
       if (some === undefined) return undefined;
       if (some.length === 0) areCounted = true;
       for (const name of some) names.add(name);
@@ -146,6 +156,25 @@ export class LargeCollections {
     if (this.#open.has(address.name) && (await this.#isSameEverywhere(address, held))) return undefined;
     const open = await this.#withNamed(address, held, openWith, names, areCounted);
     return open === 'all' ? undefined : open;
+  }
+
+  /** With some of its elements, for requests that only read. Undefined: it is open, or has so few that it should be. */
+  async #sampled(address: Address, held: KeyHeld, openWith: OpenWith): Promise<OpenCollection | Failure | undefined> {
+    if (this.#open.has(address.name) && (await this.#isSameEverywhere(address, held))) return undefined;
+    this.#hide(address, held);
+    const open = await this.#agreed(address, async (own) => {
+      const sample = await readSample(this.#node, address, held, own);
+      return sample === 'all' ? sample : this.#openNamed(address, openWith({ ...held, ...sample }), own);
+    });
+    return open === 'all' || ('key' in open && open.key.isMissing) ? undefined : open;
+  }
+
+  /** Undefined: the store fails. Whoever opens the collection will say so. */
+  #firstNames(address: Address): Promise<string[] | undefined> {
+    return this.#node.replica.elements.read(address, { most: SAMPLE_ROWS, isShown: true }).then(
+      (rows) => rows.map(({ name }) => name),
+      () => undefined,
+    );
   }
 
   /** Whether what is open here is what R replicas have, as long as nobody has been away. */
@@ -183,12 +212,13 @@ export class LargeCollections {
     return this.#agreed(address, use, rows);
   }
 
-  #openNamed({ name }: Address, key: OpenKey, summary: Summary): OpenCollection {
+  #openNamed(address: Address, key: OpenKey, summary: Summary): OpenCollection {
+    const { name } = address;
     const before = this.#named.get(name);
     if (this.#named.size >= NAMED_MAX) this.#named.clear();
     const headAtMs = before?.headAtMs ?? 0;
     const filled = { key, runs: undefined, expiries: new ElementExpiries() };
-    const open: OpenCollection = { ...filled, ...unused(summary), head: NO_HEAD, headAtMs };
+    const open: OpenCollection = { ...filled, ...unused(address, summary), head: NO_HEAD, headAtMs };
     this.#named.set(name, open);
     return open;
   }
@@ -201,19 +231,22 @@ export class LargeCollections {
 
   /**
    * Takes the collection out, for a transaction of this node, with all that the lead had when it gave the key. `lead`: undefined if that is
-   * this node.
+   * this node. Unless it `isNeeded`, one that would have to be read first stays closed.
    */
   async lend(
     address: Address,
     held: KeyHeld,
     theirs: Summary,
     lead: Peer | undefined,
-  ): Promise<OpenCollection | Failure> {
+    isNeeded: boolean,
+  ): Promise<OpenCollection | Failure | 'later'> {
     const { elements } = this.#node.replica;
     this.#hide(address, held);
     return this.#soon(async () => {
       const own = elements.knownSummary(address) ?? (await elements.summary(address));
       const isThere = lead === undefined || isSame(own, theirs) || (await this.#agreement.with(lead, address, own));
+      const isLong = theirs.count > this.#node.smallElementsMax;
+      if (isThere && isLong && !isNeeded && !this.#open.has(address.name)) return 'later';
       const open = isThere ? await this.#openAs(address, held, await elements.summary(address)) : undefined;
       if (open !== undefined) this.#remove(address);
       return open;
@@ -282,6 +315,7 @@ export class LargeCollections {
     if (open.expiries.firstMs <= nowMs || (expiryMs !== 0 && expiryMs <= nowMs)) return undefined;
     const own = this.#node.replica.elements.knownSummary(address);
     if (own === undefined || !isSame(own, open.summary) || !sameObject(found.object, object)) return undefined;
+    open.idleSinceMs = undefined;
     return { ...found, open };
   }
 
@@ -291,6 +325,7 @@ export class LargeCollections {
     if (open !== undefined && (isStill(open, own, held) || (await this.#follow(address, open, held)))) {
       this.#open.delete(address.name);
       this.#open.set(address.name, open);
+      open.idleSinceMs = undefined;
       open.key.goOn(held);
       return open;
     }
@@ -586,6 +621,7 @@ export class LargeCollections {
     if (newest?.kind !== LARGE) return object;
     const open = await this.current(address, held);
     if ('code' in open) return open;
+    if (open.count * RUN_ELEMENT_BYTES > TAKEN_BYTES_MAX) return TOO_LONG;
     const { type, hidden } = decodeHead(newest.value);
     const { clock } = decodeObject(object);
     const seen = joinClocks(clock, this.seen(address, hidden));
@@ -606,7 +642,7 @@ export class LargeCollections {
   }
 
   #keep(address: Address, held: KeyHeld, filled: Filled, summary: Summary): OpenCollection {
-    const open: OpenCollection = { ...filled, ...unused(summary), head: held.newest?.value ?? NO_HEAD };
+    const open: OpenCollection = { ...filled, ...unused(address, summary), head: held.newest?.value ?? NO_HEAD };
     this.#node.replica.elements.follow(address, open.changed);
     this.#open.set(address.name, open);
     this.#count(open);
@@ -615,13 +651,31 @@ export class LargeCollections {
 
   /** Closes collections that were not used for longest until so many more elements can be open. */
   #makeRoom(count: number): void {
-    const { openElementsMax, replica } = this.#node;
-    const most = Math.min(openElementsMax, (replica.memoryBytesMax * OPEN_SHARE_MAX) / OPEN_ELEMENT_BYTES);
+    const { openElementsMax, replica, world } = this.#node;
+    const idleMax = (replica.memoryBytesMax * OPEN_SHARE_MAX) / OPEN_ELEMENT_BYTES;
+    const nowMs = world.clock.nowMs();
     for (const [name, old] of this.#open) {
-      if (this.#elements + count <= most) break;
+      const isIdle = nowMs - (old.idleSinceMs ?? nowMs) > OPEN_IDLE_MS;
+      // To close a long one that is in use would only have it read again.
+      const mayGo = isIdle || old.count < CHEAP_ELEMENTS_MAX;
+      if (this.#elements + count <= Math.min(idleMax, openElementsMax)) break;
+      if (!mayGo && this.#elements + count <= openElementsMax) continue;
       this.#open.delete(name);
       this.#elements -= old.count;
     }
+  }
+
+  /** Gives back the memory of collections that are no more, or that nobody uses. To be called now and then. */
+  tidy(): void {
+    const { replica, world } = this.#node;
+    for (const open of this.#open.values()) {
+      const { address } = open;
+      const head = replica.peek(address);
+      const isGone = head === null || (head !== undefined && newestKind(head) !== LARGE);
+      if (isGone || replica.elements.knownSummary(address)?.count === 0) this.#remove(address);
+      open.idleSinceMs ??= world.clock.nowMs();
+    }
+    this.#makeRoom(0);
   }
 
   #count(open: OpenCollection): void {
@@ -632,8 +686,8 @@ export class LargeCollections {
   }
 }
 
-function unused(summary: Summary): Omit<OpenCollection, 'head' | 'key' | 'runs' | 'expiries'> {
-  return { summary, headAtMs: 0, count: 0, changed: new Set() };
+function unused(address: Address, summary: Summary): Omit<OpenCollection, 'head' | 'key' | 'runs' | 'expiries'> {
+  return { address, summary, headAtMs: 0, idleSinceMs: undefined, count: 0, changed: new Set() };
 }
 
 /** Whether the elements that are open are those of the key. */

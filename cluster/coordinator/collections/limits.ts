@@ -12,11 +12,16 @@ export const OBJECT_ANSWERED_MAX = 4 * 1024;
 export const SMALL_ELEMENTS_MAX = 512;
 export const SMALL_BYTES_MAX = 16 * 1024;
 /**
- * Large collections that nobody uses stay open for commands in as much memory as half of what the node has for keys. An open element takes up
- * to 400 bytes of V8's heap, and its value.
+ * Large collections that nobody has used for `OPEN_IDLE_MS` stay open in as much memory as half of what the node has for keys. An open element takes
+ * 40 to 200 bytes, and its value.
  */
 export const OPEN_SHARE_MAX = 0.5;
-export const OPEN_ELEMENT_BYTES = 400;
+export const OPEN_IDLE_MS = 60_000;
+export const OPEN_ELEMENT_BYTES = 200;
+/** Shorter ones are soon opened again, so they go also while they are in use. */
+export const CHEAP_ELEMENTS_MAX = 50_000;
+/** So many rows of a collection are read for a look at some of its elements. */
+export const SAMPLE_ROWS = 32;
 /** From this share of the most open elements on, nothing is added to a list or a stream: it could not be opened any more. */
 export const FULL_SHARE = 0.9;
 /** Collections with more than this share of them are opened one after the other. */
@@ -52,6 +57,8 @@ export const TAKEN_BYTES_MAX = 16 * 1024 * 1024;
  */
 export const RUN_BYTES_MAX = 1_800;
 export const RUN_ELEMENT_BYTES = 14;
+/** So many runs of an open collection that were written last are not packed. */
+export const LOOSE_RUNS_MAX = 64;
 assert(RUN_BYTES_MAX < JOURNALED_RECORD_MAX);
 /** How many rows a collection that becomes large writes together. Other requests have their turn between. */
 export const ROWS_AT_ONCE = 256;
@@ -65,7 +72,7 @@ export const NEW_STEPS_UNDER_WAY_MAX = 4;
 export const NEW_TRIES_MAX = 4;
 export const NEW_AGAIN_MS = 100;
 /** How many elements are opened before others have their turn. */
-export const OPENED_AT_ONCE = 4_000;
+export const OPENED_AT_ONCE = 2_000;
 /** If more elements of an open collection have changed elsewhere, or expired, it is opened anew. */
 export const FOLLOWED_MAX = 10_000;
 /** For how long that may take, and how old rows under a small collection are when they count as remains. */

@@ -12,6 +12,7 @@ import { isHidden, waits } from '../../version/rows-ahead.js';
 import type { Coordination } from '../coordination.js';
 import { isSame } from './agreement.js';
 import { elementsIn } from './element-rows.js';
+import { SAMPLE_ROWS } from './limits.js';
 
 /** Where a collection has so many times as many elements as a small one may have, it is only opened for commands that may look at all of them. */
 const MANY = 20;
@@ -60,4 +61,26 @@ export async function readNamed(
     elements.push(...elementsIn(name, Buffer.from(object), head, nowMs).elements);
   }
   return { elements, others };
+}
+
+/** The elements of the first and the last rows, and about how many there are beside them. Rejects with `StoreError`. */
+export async function readSample(
+  { replica, smallElementsMax }: Coordination,
+  address: Address,
+  { newest, nowMs }: KeyHeld,
+  own: Summary,
+): Promise<Named | 'all'> {
+  // Whoever asks tells by the count how Redis would keep it, so near its limits that has to be exact.
+  if (newest === undefined || own.count <= Math.max(2 * smallElementsMax, SAMPLE_ROWS)) return 'all';
+  const head = decodeHead(newest.value);
+  const ends = [false, true].map((isBack) =>
+    replica.elements.read(address, { most: SAMPLE_ROWS / 2, isBack, isShown: true }),
+  );
+  const [first, last] = await Promise.all(ends);
+  const rows = new Map([...first, ...last.reverse()].map(({ name, object }) => [name, object]));
+  const read = [...rows].flatMap(([name, object]) => elementsIn(name, object, head, nowMs).elements);
+  if (read.length === 0) return 'all';
+  // Rows of a list may have many.
+  const elements = read.filter((_, at) => at % Math.ceil(read.length / SAMPLE_ROWS) === 0);
+  return { elements, others: Math.round((own.count * read.length) / rows.size) - elements.length };
 }

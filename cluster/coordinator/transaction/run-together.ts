@@ -23,6 +23,8 @@ interface Open {
   leadsGone: number;
   /** Whether it takes so long that no other one should wait for it. */
   isAlone: boolean;
+  /** Why a collection that its last run needed could not be opened. */
+  unopened?: Failure | undefined;
 }
 
 /** Resolves when all have ended. Never rejects. */
@@ -100,6 +102,7 @@ async function runOnTaken(
     // The first one lacks keys that others have. All are taken anew, in their order, so that nobody waits for ever.
     transaction.letGo();
     const [first, ...others] = open;
+    if (first?.unopened !== undefined) return [...(await fail(node, [first], first.unopened)), ...others];
     if (first === undefined || first.runs < TURN_RUNS_MAX) return open;
     end(node, [first], TOO_MANY_KEYS);
     return others;
@@ -153,6 +156,7 @@ function runOn(
   isAlone: boolean,
 ): true | Promise<boolean> {
   const undo = keys.savepoint();
+  one.unopened = undefined;
   if (one.runs++ > 0) node.counters.transactions_run_again++;
   const running = one.operation.run(keys, isAlone);
   if (!(running instanceof Promise) && running.length === 0) return true;
@@ -164,10 +168,14 @@ function runOn(
       one.isAlone = true;
       return false;
     }
-    const more = lacked.map((address): WantedKey => ({ address, reads: true }));
+    const untaken = lacked.filter((address) => keys.get(address) === undefined);
+    const more = untaken.map((address): WantedKey => ({ address, reads: true }));
     one.keys = [...one.keys, ...more];
     const isTooMuch = one.runs >= TURN_RUNS_MAX || one.keys.length > TURN_KEYS_MAX;
-    return !isTooMuch && (await transaction.add(more)) && runOn(node, transaction, keys, one, isAlone);
+    if (isTooMuch || (more.length > 0 && !(await transaction.add(more)))) return false;
+    // A run ends at the first collection that is closed. Who has met one is not to run again for each of a hundred.
+    one.unopened = await keys.lendNow(one.runs > 1 ? one.keys.map(({ address }) => address) : lacked);
+    return one.unopened === undefined && runOn(node, transaction, keys, one, isAlone);
   };
   return goOn();
 }

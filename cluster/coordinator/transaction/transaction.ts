@@ -46,7 +46,7 @@ import {
   WORK_MS_MAX,
 } from './limits.js';
 import { decodeTaken, encodeQuestion, failureIn, readable, type TransactionQuestion } from './message.js';
-import { type ChangedKey, GIVEN_AWAY, type Taken, type TakenKey, type WantedKey } from './taken.js';
+import { type ChangedKey, GIVEN_AWAY, type Taken, type WantedKey } from './taken.js';
 import { type Lend, ViewedKeys } from './viewed-keys.js';
 import { writeAll } from './write-all.js';
 import { writeOpened } from './write-key.js';
@@ -173,15 +173,16 @@ export class Transaction {
   /** Returns why the keys that a lead has given can't be used. */
   #view(part: Part, taken: Taken): Promise<Failure | undefined> {
     this.#taken.add(part.lead);
-    return this.#keys.add(taken, (key, mint) => this.#lend(part, key, mint));
+    return this.#keys.add(taken, (...asked) => this.#lend(part, ...asked));
   }
 
-  #lend({ lead }: Part, { address, object, actor, summary }: TakenKey, mint: () => number): ReturnType<Lend> {
+  #lend({ lead }: Part, ...[taken, mint, isNeeded]: Parameters<Lend>): ReturnType<Lend> {
+    const { address, object, actor, summary } = taken;
     if (summary === undefined || object === null) return undefined;
     const { turns, world } = this.#node;
     // To open a million elements takes long.
     const working = world.timers.every(HOLD_AGAIN_MS, () => this.#goesOn());
-    return turns.lend(address, object, summary, lead.peer, { actor, mint }).finally(() => working.stop());
+    return turns.lend(address, object, summary, lead.peer, { actor, mint }, isNeeded).finally(() => working.stop());
   }
 
   /** Writes what has changed, and gives the keys back. Never rejects. */

@@ -143,6 +143,7 @@ export class View implements Keys {
 
   openKey(address: Address, isToChange: boolean): OpenKey | undefined {
     const viewed = this.#viewed(address);
+    if (this.#lacksElements(viewed)) return undefined;
     const key = viewed?.lent?.key ?? viewed?.opened ?? (isToChange ? viewed && this.#opened(viewed) : undefined);
     if (isToChange && key !== undefined) this.#keys.changes(key.savepoint());
     return key;
@@ -150,6 +151,10 @@ export class View implements Keys {
 
   command(address: Address, request: CommandRequest, done: CommandDone): void {
     const viewed = this.#viewed(address);
+    if (this.#lacksElements(viewed)) {
+      done(NOT_TAKEN, undefined);
+      return;
+    }
     if (viewed?.lent !== undefined) {
       this.#run(viewed, viewed.lent, request, done);
       return;
@@ -171,6 +176,18 @@ export class View implements Keys {
   /** The keys are taken already. */
   turn(_wanted: readonly WantedKey[], run: RunTurn, done: (failure: Failure | undefined) => void): void {
     run(this, () => done(undefined));
+  }
+
+  /** Whether it is a large collection that was left closed. The transaction then runs again, with its elements. */
+  #lacksElements(viewed: ViewedKey | undefined): boolean {
+    if (viewed?.lendLater === undefined) return false;
+    this.#miss(viewed.taken.address);
+    this.isStuck = true;
+    return true;
+  }
+
+  #miss(address: Address): void {
+    if (!this.missing.some(({ name }) => name === address.name)) this.missing.push(address);
   }
 
   /** Runs a command on a large collection. */
@@ -213,7 +230,7 @@ export class View implements Keys {
   }
 
   #guess(address: Address): ViewedKey | undefined {
-    if (!this.missing.some(({ name }) => name === address.name)) this.missing.push(address);
+    this.#miss(address);
     const { replica } = this.#node;
     const held = replica.peek(address);
     if (held === undefined || (held !== null && newestKind(held) === LARGE)) {

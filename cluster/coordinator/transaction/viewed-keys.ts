@@ -12,12 +12,18 @@ export interface ViewedKey {
   object: ObjectBytes | null;
   /** The elements of a large collection, of which `object` is the head. Undefined once the key holds something else. */
   lent: LentKey | undefined;
+  /** In place of `lent`, as long as no command has needed the elements: opens them. */
+  lendLater?: Lend | undefined;
   /** A collection of one row, on which commands run one after the other. What they have written is not in `object` yet. */
   opened: OpenKey | undefined;
 }
 
-/** Opens a large collection whose rows this node has. Undefined: the key holds none. */
-export type Lend = (taken: TakenKey, mint: () => number) => Promise<LentKey | Failure> | undefined;
+/** Opens a large collection whose rows this node has. Undefined: the key holds none, or it resolves to that: it is not open, nor needed. */
+export type Lend = (
+  taken: TakenKey,
+  mint: () => number,
+  isNeeded: boolean,
+) => Promise<LentKey | Failure | undefined> | undefined;
 
 export class ViewedKeys {
   readonly #lent: LentKey[] = [];
@@ -38,15 +44,32 @@ export class ViewedKeys {
   async add({ counter, keys }: Taken, lend: Lend): Promise<Failure | undefined> {
     this.#counter = Math.max(this.#counter, counter);
     for (const taken of keys) {
-      const lending = lend(taken, this.mint);
-      const lent = lending && (await lending);
-      if (lent !== undefined && 'code' in lent) return lent;
-      if (lent !== undefined) {
-        this.#lent.push(lent);
-        if (this.#hasEnded) this.end();
-      }
-      this.#keys.set(taken.address.name, { taken, object: taken.object, lent, opened: undefined });
+      const viewed: ViewedKey = { taken, object: taken.object, lent: undefined, opened: undefined };
+      const lending = lend(taken, this.mint, false);
+      const failure = lending && this.#took(viewed, await lending, lend);
+      if (failure !== undefined) return failure;
+      this.#keys.set(taken.address.name, viewed);
     }
+    return undefined;
+  }
+
+  /** Opens the large collections under these keys that were left closed. Returns why it could not. */
+  async lendNow(addresses: readonly Address[]): Promise<Failure | undefined> {
+    for (const { name } of addresses) {
+      const viewed = this.#keys.get(name);
+      const lend = viewed?.lendLater;
+      const failure = viewed && lend && this.#took(viewed, await lend(viewed.taken, this.mint, true), lend);
+      if (failure !== undefined) return failure;
+    }
+    return undefined;
+  }
+
+  #took(viewed: ViewedKey, lent: LentKey | Failure | undefined, lend: Lend): Failure | undefined {
+    if (lent !== undefined && 'code' in lent) return lent;
+    viewed.lent = lent;
+    viewed.lendLater = lent === undefined ? lend : undefined;
+    if (lent !== undefined) this.#lent.push(lent);
+    if (this.#hasEnded) this.end();
     return undefined;
   }
 

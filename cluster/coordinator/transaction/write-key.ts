@@ -27,15 +27,18 @@ export function writeKey(
   if (record === undefined) return TOO_MANY_ACTORS;
   const refused = siblingsRefusal(record, viewed.object, objectBytesMax);
   if (refused !== undefined) return refused;
-  const { object, lent, opened } = viewed;
+  const { object, lent, lendLater, opened } = viewed;
   keys.changes(() => {
     viewed.object = object;
     viewed.lent = lent;
+    viewed.lendLater = lendLater;
     viewed.opened = opened;
   });
   viewed.object = record;
   viewed.opened = undefined;
-  if (newestKind(record) !== LARGE) viewed.lent = undefined;
+  if (newestKind(record) === LARGE) return undefined;
+  viewed.lent = undefined;
+  viewed.lendLater = undefined;
   return undefined;
 }
 

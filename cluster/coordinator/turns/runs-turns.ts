@@ -54,6 +54,9 @@ export interface RunsTurns {
   /** Others may have written to the collection what this node lacks. It is compared with theirs before it is used again. */
   mayLack(address: Address): void;
 
+  /** Closes collections that are no more, or that nobody uses. */
+  tidy(): void;
+
   /** A transaction has made this of a key that this node leads. Gives the elements rows if there are too many for one value. */
   grow(address: Address, object: ObjectBytes): void;
 
@@ -62,7 +65,7 @@ export interface RunsTurns {
 
   /**
    * Opens a large collection for a transaction of this node, with all that its lead had with this summary. `lead`: undefined if that is this
-   * node.
+   * node. Unless it `isNeeded`, one that would have to be read first is not opened: then this resolves to undefined.
    */
   lend(
     address: Address,
@@ -70,5 +73,6 @@ export interface RunsTurns {
     summary: Summary,
     lead: Peer | undefined,
     minting: KeyMinting,
-  ): Promise<LentKey | Failure>;
+    isNeeded: boolean,
+  ): Promise<LentKey | Failure | undefined>;
 }

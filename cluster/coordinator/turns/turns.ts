@@ -76,6 +76,10 @@ export class Turns implements RunsTurns {
     this.#large?.close(address);
   }
 
+  tidy(): void {
+    this.#large?.tidy();
+  }
+
   grow(address: Address, object: ObjectBytes): void {
     if (isElement(address) || !hasTooMany(this.#nodeOf(), object)) return;
     const { keyLines, replica, world } = this.#nodeOf();
@@ -124,14 +128,16 @@ export class Turns implements RunsTurns {
     summary: Summary,
     lead: Peer | undefined,
     minting: KeyMinting,
-  ): Promise<LentKey | Failure> {
+    isNeeded: boolean,
+  ): Promise<LentKey | Failure | undefined> {
     const node = this.#nodeOf();
     const held: HeadHeld = {
       ...headIn(node, address, object),
       dot: () => ({ actor: readActor(minting.actor, 0), counter: minting.mint() }),
     };
     const large = this.#collections();
-    const open = await large.lend(address, held, summary, lead);
+    const open = await large.lend(address, held, summary, lead, isNeeded);
+    if (open === 'later') return undefined;
     return 'code' in open ? open : new LentCollection(node, large, address, held, open, minting);
   }
 

@@ -30,27 +30,29 @@ const INTEGER_BYTES = [
   [64, 9],
 ] as const;
 
-/** What `MEMORY USAGE` counts besides the key. `encoding`: as `OBJECT ENCODING` tells it. */
-export function collectionUsage(stored: Buffer, encoding: string): number {
+/** What `MEMORY USAGE` counts besides the key. `encoding`: as `OBJECT ENCODING` tells it. `all`: how many elements there are, if these are only some. */
+export function collectionUsage(stored: Buffer, encoding: string, all = 0): number {
   const { type, elements } = decodeCollection(stored);
-  if (type === 'array') return arrayUsage(elements);
+  const count = Math.max(all, elements.length);
+  const scaled = (bytes: number): number => Math.round((bytes * count) / Math.max(1, elements.length));
+  if (type === 'array') return scaled(arrayUsage(elements));
   const words = elements.flatMap((element) => wordsOf(type, element));
   switch (encoding) {
     case 'intset':
-      return OBJECT_BYTES + allocated(INTSET_HEADER_BYTES + words.length * integerWidth(words));
+      return OBJECT_BYTES + allocated(INTSET_HEADER_BYTES + count * integerWidth(words));
     case 'listpack':
-      return OBJECT_BYTES + allocated(LISTPACK_FRAME_BYTES + sum(words.map(packedBytes)));
+      return OBJECT_BYTES + allocated(LISTPACK_FRAME_BYTES + scaled(sum(words.map(packedBytes))));
     case 'quicklist': {
-      const bytes = sum(words.map(packedBytes));
+      const bytes = scaled(sum(words.map(packedBytes)));
       const nodes = Math.max(1, Math.ceil(bytes / LIST_NODE_CONTENT_MAX));
       return OBJECT_BYTES + LIST_BYTES + nodes * (LIST_NODE_BYTES + allocated(LISTPACK_FRAME_BYTES + bytes / nodes));
     }
   }
-  const slots = 2 ** Math.ceil(Math.log2(Math.max(TABLE_SLOTS_MIN, elements.length)));
-  const table = OBJECT_BYTES + TABLE_BYTES + slots * POINTER_BYTES + elements.length * TABLE_ENTRY_BYTES;
+  const slots = 2 ** Math.ceil(Math.log2(Math.max(TABLE_SLOTS_MIN, count)));
+  const table = OBJECT_BYTES + TABLE_BYTES + slots * POINTER_BYTES + count * TABLE_ENTRY_BYTES;
   const texts = type === 'zset' ? elements.map(({ name }) => Buffer.from(name, 'latin1')) : words;
-  const strings = sum(texts.map(({ length }) => stringBytes(length, 0)));
-  return table + strings + (type === 'zset' ? SORTED_SET_BYTES + elements.length * RANKED_BYTES : 0);
+  const strings = scaled(sum(texts.map(({ length }) => stringBytes(length, 0))));
+  return table + strings + (type === 'zset' ? SORTED_SET_BYTES + count * RANKED_BYTES : 0);
 }
 
 function wordsOf(type: Collection['type'], { name, value }: Collection['elements'][number]): Buffer[] {

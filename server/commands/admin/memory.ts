@@ -1,14 +1,11 @@
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import type { Server } from '../../server.js';
-import { refusesKey } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse, runSubcommand } from '../command.js';
-import { NOT_AN_INTEGER, refusesFailure, SYNTAX_ERROR } from '../errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
 import { encodingOf } from '../keys/encoding.js';
-import { shownOf } from '../keys/object.js';
-import { readable } from '../shown-sibling.js';
+import { glance } from '../keys/object.js';
 import { HELP_ROW } from '../subcommand-help.js';
-import { getWhole } from '../whole-key.js';
 import { collectionUsage } from './collection-memory.js';
 import { keyUsage, valueUsage } from './redis-memory.js';
 
@@ -26,28 +23,26 @@ const HIGH_SHARE = 0.9;
 const HIGH_RSS_RATIO = 3;
 
 function usage(call: Call) {
-  const { server, connection, args, slot } = call;
+  const { server, args, slot } = call;
   const fault = samplesFault(args);
   if (fault !== undefined) return refuse(server, slot, fault);
-  if (refusesKey(call, args[2])) return;
-  const address = connection.addressOf(args[2]);
   const keyBytes = args[2]?.length ?? 0;
-  getWhole(connection.session, address, (failure, object) => {
-    if (refusesFailure(server, slot, failure)) return;
-    const shown = shownOf(server, address, readable(server, object));
+  glance(call, (shown) => {
     if (shown === undefined) {
       slot.out.nullBulk();
     } else {
-      const { value, isCollection } = shown;
+      const { value, isCollection, count } = shown;
       const encoding = encodingOf(shown, server.config.foreign);
-      const bytes = isCollection ? collectionUsage(value, encoding) : valueUsage(value.length, encoding === 'int');
+      const bytes = isCollection
+        ? collectionUsage(value, encoding, count)
+        : valueUsage(value.length, encoding === 'int');
       slot.out.integer(keyUsage(keyBytes) + bytes);
     }
     slot.complete();
   });
 }
 
-/** All elements are counted. */
+/** The number makes no difference: `collections/sample.ts` says how many elements are looked at. */
 function samplesFault(args: readonly Buffer[]): string | undefined {
   for (let at = 3; at < args.length; at += 2) {
     const count = args[at + 1];

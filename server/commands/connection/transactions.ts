@@ -17,9 +17,9 @@ import { refusesKeys } from '../arguments/key-argument.js';
 import { type CommandRow, type Handler, refuse } from '../command.js';
 import { refusesFailure } from '../errors.js';
 import { Gather } from '../gather.js';
-import { isThere, NOTHING, stateOf } from '../key-state.js';
+import { hasNewElements, isThere, markKey, NOTHING, stateOf } from '../key-state.js';
 import { sendAll } from '../pubsub/publishing.js';
-import { getStep, runSteps, type Steps } from '../steps.js';
+import { headStep, runSteps, type Steps } from '../steps.js';
 import { keysOf, rowOf } from './transaction-keys.js';
 
 const WITHOUT_MULTI = 'ERR EXEC without MULTI';
@@ -214,10 +214,7 @@ const watch: Handler = (call) => {
   });
   gather.ask((index) => {
     const address = session.addressOf(db, args[index + 1]);
-    session.get(address, index, (at, failure, object) => {
-      const state = stateOf(server, address, object);
-      gather.arrived(at, failure, { number, address, state });
-    });
+    markKey(server, session, address, (failure, mark) => gather.arrived(index, failure, { number, address, ...mark }));
   });
 };
 
@@ -229,15 +226,16 @@ const unwatch: Handler = ({ connection, slot }) => {
 
 /** Whether a watched key has changed, or a failure if that can't be determined. */
 function* firstChange(server: Server, keys: Keys, watched: readonly WatchedKey[]): Steps<Outcome> {
-  for (const { number, address, state } of watched) {
+  for (const { number, address, state, moment } of watched) {
     const dbNow = keys.storedDatabase(number);
-    const { failure, object } = yield* getStep(keys, address.in(dbNow));
+    const { failure, object } = yield* headStep(keys, address.in(dbNow));
     if (failure !== undefined) return failure;
     const now = stateOf(server, address, object);
     // A key that was missing and still is has not changed, even if a swap or a forgotten deletion gives it another
     // state.
     const isNothing = (dbNow !== address.db || now === NOTHING) && !isThere(now) && !isThere(state);
     if (now !== state && !isNothing) return 'changed';
+    if (hasNewElements(server, keys, address.in(dbNow), object, { state, moment })) return 'changed';
   }
   return 'done';
 }

@@ -52,7 +52,6 @@ export const placeCommands: readonly CommandRow[] = [
   onMembers<{ readonly unit: number }>({
     name: 'geodist',
     summary: 'Get the distance between two places of a sorted set',
-    isForAnyOrder: true,
     read([, , , , word, ...more]) {
       if (more.length > 0) return SYNTAX_ERROR;
       const unit = word === undefined ? 1 : readUnit(word);

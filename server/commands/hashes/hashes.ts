@@ -128,9 +128,9 @@ export const hashCommands: readonly CommandRow[] = [
     summary: 'Get all fields of a hash with their values',
     *run(hash, { out }) {
       out.map(hash.size);
-      yield* eachOf(hash.names(), (field) => {
-        writeField(out, field);
-        writeValue(out, hash, field);
+      yield* eachOf(hash.each(), ({ name, value }) => {
+        writeField(out, name);
+        out.bulk(value);
       });
       return undefined;
     },
@@ -151,7 +151,7 @@ export const hashCommands: readonly CommandRow[] = [
     summary: 'Get all values of a hash',
     *run(hash, { out }) {
       out.array(hash.size);
-      yield* eachOf(hash.names(), (field) => writeValue(out, hash, field));
+      yield* eachOf(hash.each(), ({ value }) => out.bulk(value));
       return undefined;
     },
   }),

@@ -8,18 +8,20 @@ import { parseInt64 } from '../arguments/words.js';
 const EMBEDDED_BYTES_MAX = 44;
 
 /** The name of the encoding. `options`: those that only Redis has, which say how large a packed collection may be. */
-export function encodingOf({ value, isCollection }: StoredValue, options: ForeignValues): string {
-  if (isCollection) return collectionEncoding(decodeCollection(value), options);
+export function encodingOf(stored: StoredValue & { readonly count?: number }, options: ForeignValues): string {
+  const { value, isCollection, count = 0 } = stored;
+  if (isCollection) return collectionEncoding(decodeCollection(value), count, options);
   if (parseInt64(value) !== undefined) return 'int';
   return value.length <= EMBEDDED_BYTES_MAX ? 'embstr' : 'raw';
 }
 
 function collectionEncoding(
   { type, elements }: Pick<Collection, 'type' | 'elements'>,
+  count: number,
   options: ForeignValues,
 ): 'sliced-array' | 'stream' | 'quicklist' | 'intset' | 'listpack' | 'hashtable' | 'skiplist' {
   const fits = (entries: string, bytes = Number.POSITIVE_INFINITY): boolean =>
-    elements.length <= numberGiven(options, entries) &&
+    Math.max(count, elements.length) <= numberGiven(options, entries) &&
     elements.every(({ name, value }) => name.length <= bytes && value.length <= bytes);
   switch (type) {
     case 'stream':

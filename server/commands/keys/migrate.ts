@@ -11,7 +11,7 @@ import { refusesKeys } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { failureText, NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import { stateOf } from '../key-state.js';
+import { hasNewElements, type KeyMark, markKey, stateOf } from '../key-state.js';
 import { keepsSiblings, readable, shownAt, shownExpiryMs } from '../shown-sibling.js';
 import { askingBy, beginAlone, getEach, inOneStep, modifyStep, type Steps } from '../steps.js';
 import { MigrationFault, type OtherAddress, OtherServer } from './other-server.js';
@@ -97,7 +97,7 @@ function migrate(call: Call) {
 interface SentKeys {
   found: number;
   /** Those that the other server has taken, with their states when they were read. */
-  readonly taken: { readonly address: Address; readonly state: string }[];
+  readonly taken: { readonly address: Address; readonly mark: KeyMark }[];
   /** The first one. */
   error: string | undefined;
 }
@@ -121,13 +121,14 @@ async function sendAll(
   };
   try {
     for (const { name, address: from } of keys) {
+      const mark = await markOf(server, session, from);
       const read = await readFor(server, session, from);
       if (read === undefined) continue;
       sent.found++;
       target ??= await OtherServer.open(server.security, address);
       const to = target;
       await underWay.add(read.value.length, () =>
-        restore(to, name, read, replaces).then(() => void sent.taken.push({ address: from, state: read.state }), note),
+        restore(to, name, read, replaces).then(() => void sent.taken.push({ address: from, mark }), note),
       );
     }
     await underWay.end();
@@ -139,7 +140,15 @@ async function sendAll(
   return sent;
 }
 
-type ReadKey = Pick<SentValue, 'value' | 'expiryMs' | 'expiringFields'> & { readonly state: string };
+type ReadKey = Pick<SentValue, 'value' | 'expiryMs' | 'expiringFields'>;
+
+function markOf(server: Server, session: Keys, address: Address): Promise<KeyMark> {
+  return new Promise((resolve, reject) => {
+    markKey(server, session, address, (failure, mark) =>
+      failure === undefined ? resolve(mark) : reject(new MigrationFault(failureText(failure), true)),
+    );
+  });
+}
 
 /** Undefined: there is no such key. Rejects if it can't be read, or can't be another server's. */
 function readFor(server: Server, session: Keys, address: Address): Promise<ReadKey | undefined> {
@@ -155,7 +164,6 @@ function readFor(server: Server, session: Keys, address: Address): Promise<ReadK
         value: dumped.payload,
         expiryMs: shownExpiryMs(object, shownAt(server, address, object)),
         expiringFields: dumped.expiringFields(),
-        state: stateOf(server, address, held),
       });
     });
   });
@@ -191,10 +199,12 @@ function end(call: Call, { found, taken, error }: SentKeys, copies: boolean): vo
 
 /** Deletes the keys that are as they were. Returns how many are not. */
 function* deleting(server: Server, within: Keys, taken: SentKeys['taken']): Steps<number | Failure> {
-  const states = new Map(taken.map(({ address, state }) => [address, state]));
+  const marks = new Map(taken.map(({ address, mark }) => [address, mark]));
   const same: Address[] = [];
-  const failure = yield* getEach(within, [...states.keys()], (address, object) => {
-    if (stateOf(server, address, object) === states.get(address)) same.push(address);
+  const failure = yield* getEach(within, [...marks.keys()], (address, object) => {
+    const mark = marks.get(address);
+    const isSame = mark?.state === stateOf(server, address, object);
+    if (isSame && !hasNewElements(server, within, address, object, mark)) same.push(address);
     return true;
   });
   if (failure !== undefined) return failure;
@@ -202,7 +212,7 @@ function* deleting(server: Server, within: Keys, taken: SentKeys['taken']): Step
     const deleted = yield* modifyStep(within, address, { kind: 'delete', context: undefined });
     if (deleted.failure !== undefined) return deleted.failure;
   }
-  return states.size - same.length;
+  return marks.size - same.length;
 }
 
 const ONE: KeySpec = { first: KEY_AT, last: KEY_AT, step: 1, flags: ['RW', 'access', 'delete'] };

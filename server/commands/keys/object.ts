@@ -1,9 +1,14 @@
 /** `OBJECT`: how Redis would store a value. */
 
+import type { CommandDone } from '../../../cluster/coordinator/asking/command-batch.js';
+import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { ObjectBytes } from '../../../cluster/version/codec.js';
-import { highestCounter, siblingValue, storedValue } from '../../../cluster/version/encoded.js';
+import { highestCounter, newestKind, siblingValue, storedValue } from '../../../cluster/version/encoded.js';
+import { LARGE } from '../../../cluster/version/kinds.js';
 import { countsUses } from '../../admission/eviction.js';
+import { encodeRequest } from '../../collections/key-function.js';
+import { decodeSample, SAMPLE } from '../../collections/sample.js';
 import type { StoredValue } from '../../rdb/stored-value.js';
 import type { Server } from '../../server.js';
 import { refusesKey } from '../arguments/key-argument.js';
@@ -26,23 +31,45 @@ const MS_A_SECOND = 1_000;
 export interface Shown extends StoredValue {
   /** When it was written, in µs since 1970. */
   readonly writtenUs: number;
+  /** How many elements a collection has of which `value` has only some. */
+  readonly count?: number;
 }
 
 /** Reads the key `call.args[2]`. If it exists, `answer` writes the reply or returns the text of an error. */
 function look(answer: (call: Call, shown: Shown) => string | undefined): Handler {
   return (call) => {
-    const { server, slot, connection, args } = call;
-    if (refusesKey(call, args[2])) return;
-    const address = connection.addressOf(args[2]);
-    getWhole(connection.session, address, (failure, object) => {
-      if (refusesFailure(server, slot, failure)) return;
-      const shown = shownOf(server, address, readable(server, object));
+    const { server, slot } = call;
+    glance(call, (shown) => {
       if (shown === undefined) slot.out.nullBulk();
       const error = shown && answer(call, shown);
       if (error === undefined) slot.complete();
       else refuse(server, slot, error);
     });
   };
+}
+
+/** Reads the key `call.args[2]`, and of a large collection only some elements. Answers the client if that fails. */
+export function glance(call: Call, done: (shown: Shown | undefined) => void): void {
+  const { server, slot, connection, args } = call;
+  if (refusesKey(call, args[2])) return;
+  const { session } = connection;
+  const address = connection.addressOf(args[2]);
+  const show = (failure: Failure | undefined, object: ObjectBytes | undefined): void => {
+    if (!refusesFailure(server, slot, failure)) done(shownOf(server, address, readable(server, object)));
+  };
+  session.get(address, undefined, (_state, failure, object) => {
+    if (failure !== undefined || object === undefined || newestKind(object) !== LARGE) return show(failure, object);
+    if (shownAt(server, address, readable(server, object)) < 0) return done(undefined);
+    const writtenUs = highestCounter(object);
+    const answered: CommandDone = (failed, answer) => {
+      if (refusesFailure(server, slot, failed)) return;
+      const sample = answer && decodeSample(answer);
+      // The key has become something else meanwhile, or its lead is of an older version.
+      if (sample === undefined) getWhole(session, address, show);
+      else done({ value: sample.collection, isCollection: true, writtenUs, count: sample.count });
+    };
+    session.command(address, encodeRequest([SAMPLE], 2), answered, { isNext: true, isShared: true });
+  });
 }
 
 /** What a plain read of the key shows of this object. */

@@ -53,7 +53,7 @@ export const listCommands: readonly CommandRow[] = [
       }
       const count = range.last - range.first + 1;
       out.array(count);
-      yield* eachOf(list.some(range.first, count), ({ value }) => out.bulk(value));
+      yield* eachOf(list.some(range.first, count), (value) => out.bulk(value));
       return undefined;
     },
   }),

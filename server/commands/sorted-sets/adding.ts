@@ -55,7 +55,6 @@ export function addingRow(
     ...row,
     complexity: COST,
     read,
-    isForAnyOrder: true,
     *run(members, { out }, { options, members: given }) {
       let [added, changed, last] = [0, 0, undefined as number | undefined];
       for (const [at, { name, score }] of given.entries()) {

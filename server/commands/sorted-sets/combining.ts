@@ -38,7 +38,7 @@ function ofSet(members: MemberSet): Scores {
 
 /** To put its members in order takes longer than all else. */
 function ofSorted(sorted: SortedSet): Scores {
-  return { size: sorted.size, names: () => sorted.namesInAnyOrder(), score: (name) => sorted.score(name) };
+  return { size: sorted.size, names: () => sorted.byName.names(), score: (name) => sorted.score(name) };
 }
 
 function counted({ size, names, score }: Scores): Scores {

@@ -28,8 +28,7 @@ function rankRow(name: string, summary: string, isBack: boolean): CommandRow {
       if (args.length > 4) return wrongArity(name);
       return args.length === 4 && keyword(args[3]) !== 'WITHSCORE' ? SYNTAX_ERROR : undefined;
     },
-    *run(members, { args, out }) {
-      yield* members.putInOrder();
+    run(members, { args, out }) {
       const member = args[2].toString('latin1');
       const rank = members.rank(member);
       const isAlone = args.length === 3;

@@ -7,26 +7,21 @@ import { onKey } from '../on-key.js';
 interface MembersRow<Wish> extends Omit<CommandRow, 'run'> {
   /** What the arguments ask for, or the text of an error. Redis reads them before it looks at the key. */
   read(args: readonly Buffer[]): string | Wish;
-  /** Whether it needs no ranks. */
-  readonly isForAnyOrder?: boolean;
   /** As `KeyFunction.run`. */
   run(members: SortedSet, asked: Asked, wish: Wish): ReturnType<KeyFunction['run']>;
 }
 
 /** As `onKey`, for commands that have to read their arguments. */
-export function onMembers<Wish>({ read, run, isForAnyOrder = false, ...row }: MembersRow<Wish>): CommandRow {
+export function onMembers<Wish>({ read, run, ...row }: MembersRow<Wish>): CommandRow {
   return onKey(SORTED_SET, {
     ...row,
     check(args) {
       const wish = read(args);
       return typeof wish === 'string' ? wish : undefined;
     },
-    *run(members, asked) {
+    run(members, asked) {
       const wish = read(asked.args);
-      if (typeof wish === 'string') return wish;
-      if (!isForAnyOrder) yield* members.putInOrder();
-      const error = run(members, asked, wish);
-      return typeof error === 'object' ? yield* error : error;
+      return typeof wish === 'string' ? wish : run(members, asked, wish);
     },
   });
 }

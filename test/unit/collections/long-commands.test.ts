@@ -38,20 +38,15 @@ function nameOf(at: number): string {
 const NAMES = Array.from({ length: SIZE }, (_, at) => nameOf(at));
 
 const CASES: readonly (readonly [CollectionType, name: string, words: readonly string[], left: number])[] = [
-  ['hash', 'hscan', ['0'], SIZE],
   ['hash', 'hdel', NAMES.slice(1), 1],
   ['hash', 'hgetall', [], SIZE],
-  ['hash', 'hrandfield', ['3'], SIZE],
+  ['hash', 'hrandfield', [`${SIZE - 1}`], SIZE],
   ['hash', 'hset', NAMES.flatMap((name) => [name, 'new']), SIZE],
-  ['set', 'sscan', ['0'], SIZE],
   ['set', 'srem', NAMES.slice(1), 1],
   ['set', 'sadd', NAMES, SIZE],
   ['set', 'spop', [`${SIZE - 1}`], 1],
-  ['zset', 'zscan', ['0'], SIZE],
   ['zset', 'zrem', NAMES.slice(1), 1],
   ['zset', 'zadd', NAMES.flatMap((name) => ['-1', name]), SIZE],
-  ['zset', 'zrange', ['0', '1'], SIZE],
-  ['zset', 'zrevrank', [nameOf(1)], SIZE],
   ['zset', 'zremrangebyrank', ['1', '-1'], 1],
   ['zset', 'zremrangebyscore', ['1', 'inf'], 1],
   ['zset', 'zpopmax', [`${SIZE - 1}`], 1],
@@ -84,3 +79,19 @@ for (const [type, name, words, left] of CASES) {
     t.deepEqual(new Set(inSteps.changes()?.keys()).size, new Set(atOnce.changes()?.keys()).size);
   });
 }
+
+test('what looks at few elements has nothing to prepare, also as the first command', (t) => {
+  const cases: readonly (readonly [CollectionType, ...string[]])[] = [
+    ['hash', 'hscan', '0'],
+    ['hash', 'hrandfield', '3'],
+    ['set', 'sscan', '0'],
+    ['set', 'spop'],
+    ['zset', 'zscan', '0'],
+    ['zset', 'zrange', '0', '1'],
+    ['zset', 'zrevrank', nameOf(1)],
+  ];
+  for (const [type, name, ...words] of cases) {
+    const args = [name, 'key', ...words].map((word) => Buffer.from(word));
+    t.true(Buffer.isBuffer(opened(type).runInSteps(encodeRequest(args, 2))), name);
+  }
+});

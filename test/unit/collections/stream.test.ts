@@ -155,3 +155,38 @@ test('an entry costs the same in a long stream as in a short one', (t) => {
   // Walking through it would take a hundred times as long.
   t.true(longMs < 20 * shortMs, `${shortMs} ms, ${longMs} ms`);
 });
+
+test('a node that follows what others add, read and delete finds the same entries new as one that opens the stream', (t) => {
+  const step = fc.record({
+    adds: fc.nat(3),
+    isLate: fc.boolean(),
+    reads: fc.nat(3),
+    deletes: fc.nat(12),
+    goesBack: fc.nat(9),
+  });
+  const run = fc.property(fc.array(step, { minLength: 5, maxLength: 25 }), (steps) => {
+    const lead = opened([], 'a');
+    lead.createGroup('g', id(0), undefined);
+    const follower = opened(lead.elements(), 'b');
+    const newTo = (stream: Stream): string => [...stream.newTo(stream.group('g') as Group)].map(entryId).join();
+    for (const [round, { adds, isLate, reads, deletes, goesBack }] of steps.entries()) {
+      newTo(follower);
+      add(lead, 100 + 10 * round, 100 + 10 * round + adds);
+      const other = opened([], 'c');
+      if (isLate) add(other, 1 + round, 1 + round);
+      lead.take(new Map([...other.from(0)].map((entry) => [entry.name, entry])));
+      read(lead, reads);
+      lead.delete([...lead.from(deletes)].slice(0, 1).map(entryId));
+      if (goesBack === 0) lead.group('g')?.moveTo(id(105), undefined, lead.upTo(id(105)));
+      const changes = new Map<string, Element | undefined>(follower.elements().map(({ name }) => [name, undefined]));
+      const before = new Set(follower.elements());
+      for (const element of lead.elements()) {
+        if (before.has(element)) changes.delete(element.name);
+        else changes.set(element.name, element);
+      }
+      follower.take(changes);
+      t.is(newTo(follower), newTo(opened(lead.elements(), 'd')));
+    }
+  });
+  t.notThrows(() => fc.assert(run, { seed: 7 }));
+});

@@ -22,9 +22,10 @@ for (const [at, live] of cluster.entries()) {
       if (i % 2 === 0) t.is(reply, bulk(String(i + 1)));
       else t.regex(reply, TOO_MANY);
     }
-    for (const ask of ['DUMP', 'OBJECT ENCODING', 'MEMORY USAGE', 'SORT']) {
+    for (const ask of ['DUMP', 'SORT']) {
       t.regex(await client.ask(`${ask} ${key}`), /^-ERR this key has too many elements /, ask);
     }
+    t.is(await client.ask(`OBJECT ENCODING ${key}`), bulk('skiplist'));
     t.is(await client.ask(`DEL ${key}`), ':1\r\n');
     t.is(await client.ask(`ZRANGE ${key} 0 1`), '*0\r\n');
   });

@@ -63,6 +63,8 @@ for (const [size, sizes] of [
       return undefined;
     });
     await client.ask('SET k old\r\nHSET h a 1 b 2\r\nSET same v');
+    // The own row of a long key is written with the first change of a second, and then stays.
+    await client.ask('HSET h b 3');
     t.regex(await client.ask(`MIGRATE 127.0.0.1 ${port} "" 0 5000 KEYS k h same`), /^-ERR Keys were changed/);
     t.is(await client.ask('GET k\r\nHGET h a\r\nEXISTS same'), '$3\r\nnew\r\n$1\r\n2\r\n:0\r\n');
   });

@@ -1,0 +1,51 @@
+/** A map by name for values that can be bytes. The latest are kept as they are, and all others packed. */
+import type { ActorId } from '../version/actor.js';
+import type { Dot } from '../version/object.js';
+import { PackedElements } from './packed-elements.js';
+
+export interface Packing<T> {
+  /** How many may stay as they are. */
+  readonly looseMax: number;
+  pack(value: T, name: string): Buffer;
+  unpack(bytes: Buffer, name: string): T;
+}
+
+const NO_DOT: Dot = { actor: '' as ActorId, counter: 0 };
+
+export class PackedMap<T> {
+  readonly #loose = new Map<string, T>();
+  /** Those hide what this has under their names. */
+  #packed: PackedElements | undefined;
+
+  constructor(private readonly packing: Packing<T>) {}
+
+  /** A name that was set again may count twice for a while. */
+  get size(): number {
+    return this.#loose.size + (this.#packed?.size ?? 0);
+  }
+
+  get(name: string): T | undefined {
+    const packed = this.#packed;
+    const loose = this.#loose.get(name);
+    if (loose !== undefined || packed?.has(name) !== true) return loose;
+    return this.packing.unpack(packed.records.value(packed.order.place), name);
+  }
+
+  set(name: string, value: T): void {
+    if (this.#loose.size >= this.packing.looseMax && !this.#loose.has(name)) this.#packAll();
+    this.#loose.set(name, value);
+  }
+
+  delete(name: string): void {
+    this.#loose.delete(name);
+    this.#packed?.delete(name);
+  }
+
+  #packAll(): void {
+    this.#packed ??= new PackedElements();
+    for (const [name, value] of this.#loose) {
+      this.#packed.put({ name, value: this.packing.pack(value, name), dot: NO_DOT, expiryMs: 0 });
+    }
+    this.#loose.clear();
+  }
+}

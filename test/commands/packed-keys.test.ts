@@ -1,0 +1,117 @@
+/** Random commands on collections that are so long that they are packed, through three nodes in turn, beside `redis-server`. */
+import test from 'ava';
+import fc from 'fast-check';
+import { Redis } from 'ioredis';
+import { UNPACKED_MAX } from '../../cluster/packed/packed-elements.js';
+import { freePorts } from '../../scripts/processes/ports.js';
+import { RedisServer } from '../../scripts/processes/redis-server.js';
+import { removeFolder } from '../../scripts/processes/remove-folder.js';
+import { READY_MS, temporaryFolder } from '../integration/processes.js';
+import { LiveServer } from '../unit/commands/live-server.js';
+
+const COUNT = 3 * UNPACKED_MAX;
+const STEPS = 400;
+/** Their replies are in no order. */
+const UNORDERED = ['HKEYS', 'HVALS', 'SMEMBERS'];
+
+type Words = readonly (string | number)[];
+/** Of two numbers below `COUNT`, and the number of the step. */
+type Make = (a: number, b: number, step: number) => Words;
+
+const TYPES: Readonly<
+  Record<string, { fill: (at: number) => Words; commands: readonly Make[]; all: readonly Words[] }>
+> = {
+  hash: {
+    fill: (at) => ['HSET', `f${at}`, at],
+    commands: [
+      (a, b) => ['HSET', `f${a + b}`, b, `text${a}`, 'x'.repeat(b * 4)],
+      (a, b) => ['HDEL', `f${a}`, `f${b}`],
+      (a, b) => ['HINCRBY', `f${a % 20}`, b],
+      (a, b) => ['HMGET', `f${a}`, `f${b % 20}`],
+      () => ['HLEN'],
+    ],
+    all: [['HKEYS'], ['HVALS']],
+  },
+  set: {
+    fill: (at) => ['SADD', `m${at}`],
+    commands: [
+      (a, b) => ['SADD', `m${a + b}`],
+      (a) => ['SREM', `m${a}`],
+      (a) => ['SISMEMBER', `m${a}`],
+      () => ['SCARD'],
+    ],
+    all: [['SMEMBERS']],
+  },
+  zset: {
+    fill: (at) => ['ZADD', at % 500, `m${at}`],
+    commands: [
+      (a, b) => ['ZADD', 'GT', b % 500, `m${a + b}`],
+      (a, b) => ['ZINCRBY', b - 1000, `m${a % 50}`],
+      (a) => ['ZADD', a % 2 === 0 ? 'inf' : '-inf', `far${a}`],
+      (a) => ['ZREVRANK', `m${a}`],
+      (a, b) => ['ZRANGE', a, a + (b % 9), 'WITHSCORES'],
+      (a, b) => ['ZRANGE', `(${a % 500}`, '-inf', 'BYSCORE', 'REV', 'LIMIT', b % 40, 5],
+      (a, b) => ['ZCOUNT', a % 500, b % 500],
+      (a, b) => ['ZREMRANGEBYRANK', a, a + (b % 20)],
+      (a) => ['ZPOPMIN', a % 4],
+    ],
+    all: [['ZRANGE', 0, -1, 'WITHSCORES']],
+  },
+  list: {
+    fill: (at) => ['RPUSH', `e${at}`],
+    commands: [
+      (a, b) => ['LPUSH', `e${a}`, `e${b}`],
+      (a, b) => ['RPUSH', `e${a}`, `e${b}`, 'last'],
+      (a) => [a % 2 === 0 ? 'LPOP' : 'RPOP', a % 5],
+      (a, b) => ['LSET', a % 1000, `set${b}`],
+      (a, b) => ['LINSERT', 'BEFORE', `e${a}`, `e${b}`],
+      (a, b) => ['LREM', (b % 3) - 1, `e${a}`],
+      (a, b) => ['LRANGE', a, a + (b % 9)],
+      (a, b) => ['LTRIM', a % 7, -1 - (b % 7)],
+    ],
+    all: [['LRANGE', 0, -1]],
+  },
+  stream: {
+    fill: (at) => ['XADD', `${at + 1}-0`, 'n', at],
+    commands: [
+      (a, _b, step) => ['XADD', `${COUNT + 1 + step}-0`, 'n', a],
+      (a) => ['XDEL', `${a}-0`],
+      (a, b) => ['XRANGE', a, '+', 'COUNT', 1 + (b % 5)],
+      (a) => ['XREVRANGE', a, '-', 'COUNT', 3],
+      (_a, _b, step) => ['XTRIM', 'MINID', step],
+    ],
+    all: [['XRANGE', '-', '+']],
+  },
+};
+
+for (const [key, { fill, commands, all }] of Object.entries(TYPES)) {
+  test.serial(`a long ${key} answers as in Redis, also in transactions`, async (t) => {
+    const folder = temporaryFolder();
+    const redis = RedisServer.launch((await freePorts(1))[0], folder);
+    const [cluster] = await Promise.all([LiveServer.startCluster(3), redis.ready(READY_MS)]);
+    const [theirs, ...ours] = [redis, ...cluster].map(({ port }) => new Redis({ port, protocol: 2 }));
+    t.teardown(async () => {
+      for (const client of [theirs, ...ours]) client.disconnect();
+      redis.kill();
+      await Promise.all(cluster.map((live) => live.stop()));
+      removeFolder(folder);
+    });
+    const ask = async (client: Redis, [name, ...words]: Words, isQueued = false): Promise<unknown> => {
+      const reply = await (isQueued
+        ? client
+            .multi()
+            .call(`${name}`, key, ...words)
+            .exec()
+        : client.call(`${name}`, key, ...words));
+      return UNORDERED.includes(`${name}`) && Array.isArray(reply) ? reply.sort() : reply;
+    };
+    for (const client of [theirs, ours[0]])
+      await Promise.all(Array.from({ length: COUNT }, (_, at) => ask(client, fill(at))));
+    const steps = fc.sample(fc.noBias(fc.tuple(fc.nat(), fc.nat(COUNT), fc.nat(COUNT))), { seed: 41, numRuns: STEPS });
+    const asked = steps.map(([which, a, b], step) => commands[which % commands.length](a, b, step));
+    for (const [step, words] of [...asked, ...all].entries()) {
+      const isQueued = step % 4 === 1 && step < STEPS;
+      t.deepEqual(await ask(ours[step % 3], words, isQueued), await ask(theirs, words, isQueued), words.join(' '));
+    }
+  });
+}
