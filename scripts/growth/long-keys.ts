@@ -121,7 +121,7 @@ async function measureRow(
 ): Promise<LongKeyCost> {
   const atRedis = await clientOf(redis.port);
   // Both servers get the same words, also the payload that Redis has made.
-  const words = await row.words(size, (asked) => atRedis.ask(...asked));
+  const words = withOwnTarget(row, await row.words(size, (asked) => atRedis.ask(...asked)));
   const redisFirst = await timed(atRedis, words);
   const redisMs = (await medianMs(atRedis, row, words)) ?? redisFirst.ms;
   await tidy(atRedis, row);
@@ -162,10 +162,15 @@ async function medianMs(client: NodeClient, { repeats }: LongKeyRow, words: Word
   return timesMs.sort((a, b) => a - b)[Math.floor(timesMs.length / 2)];
 }
 
-async function tidy(client: NodeClient, { undo }: LongKeyRow): Promise<void> {
-  if (undo !== undefined) await client.ask(...undo);
-  await client.ask('DEL', TARGET);
+async function tidy(client: NodeClient, row: LongKeyRow): Promise<void> {
+  if (row.undo !== undefined) await client.ask(...withOwnTarget(row, row.undo));
+  await client.ask(...withOwnTarget(row, ['DEL', TARGET]));
   client.close();
+}
+
+/** A row does not write over what the row before has left to be swept, which takes longer. */
+function withOwnTarget({ name }: LongKeyRow, words: Words): Words {
+  return words.map((word) => (word === TARGET ? `${TARGET}:${name}` : word));
 }
 
 function cpuMsOf(nodes: readonly NodeProcess[]): number | undefined {
