@@ -132,23 +132,28 @@ export class Order {
     if (block.count <= PAIRS_MAX / 4 && this.#blocks.length > 1) this.#join();
   }
 
-  /** What `read` makes of the `most` records from this rank on, or back from it. None may come or go meanwhile. */
-  *from<T>(
-    rank: number,
-    isBack: boolean,
-    read: (place: number, key: number) => T,
-    most = this.size,
-  ): Generator<T, void> {
+  /** What `read` makes of the records from this rank on, or back from it. None may come or go meanwhile. */
+  *from<T>(rank: number, isBack: boolean, read: (place: number, key: number) => T): Generator<T, void> {
     if (rank < 0 || rank >= this.size) return;
     this.seekRank(rank);
     const step = isBack ? -1 : 1;
     const blocks = this.#blocks;
-    for (let index = this.#index, at = this.#at, left = most; left > 0 && index >= 0 && index < blocks.length; ) {
+    for (let index = this.#index, at = this.#at; index >= 0 && index < blocks.length; ) {
       const { pairs, count } = blocks[index];
-      for (; left > 0 && at >= 0 && at < count; at += step, left--) yield read(pairs[2 * at + 1], pairs[2 * at]);
+      for (; at >= 0 && at < count; at += step) yield read(pairs[2 * at + 1], pairs[2 * at]);
       index += step;
       at = isBack && index >= 0 ? blocks[index].count - 1 : 0;
     }
+  }
+
+  /** The values of up to so many records from the cursor on. Much faster than `from`. */
+  values(most: number): Buffer[] {
+    const values: Buffer[] = [];
+    for (let index = this.#index, at = this.#at; index < this.#blocks.length && values.length < most; index++, at = 0) {
+      const { pairs, count } = this.#blocks[index];
+      for (; at < count && values.length < most; at++) values.push(this.records.value(pairs[2 * at + 1]));
+    }
+    return values;
   }
 
   #compare(pairs: Float64Array, at: number, key: number, name: string): number {

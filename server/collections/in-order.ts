@@ -86,11 +86,12 @@ export class InOrder {
     return this.#packed?.from(rank, isBack) ?? walk(this.#few, rank, isBack);
   }
 
-  /** The values of so many elements from this rank on. None may be written meanwhile. */
-  values(rank: number, count: number): Iterable<Buffer> {
+  /** The values of so many elements from this rank on, which must exist. */
+  values(rank: number, count: number): readonly Buffer[] {
     const packed = this.#packed;
     if (packed === undefined) return this.#few.slice(rank, rank + count).map(({ value }) => value);
-    return packed.order.from(rank, false, (place) => packed.records.value(place), count);
+    packed.order.seekRank(rank);
+    return packed.order.values(count);
   }
 
   all(): readonly Element[] {

@@ -26,8 +26,8 @@ export class List implements Open {
     for (const { value } of this.#elements.from(index, isBack)) yield value;
   }
 
-  /** So many values from this index on. None may be written meanwhile. */
-  some(index: number, count: number): Iterable<Buffer> {
+  /** So many values from this index on, which must exist. */
+  some(index: number, count: number): readonly Buffer[] {
     return this.#elements.values(index, count);
   }
 

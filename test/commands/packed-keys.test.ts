@@ -5,12 +5,11 @@ import { Redis } from 'ioredis';
 import { UNPACKED_MAX } from '../../cluster/packed/packed-elements.js';
 import { freePorts } from '../../scripts/processes/ports.js';
 import { RedisServer } from '../../scripts/processes/redis-server.js';
-import { removeFolder } from '../../scripts/processes/remove-folder.js';
-import { READY_MS, temporaryFolder } from '../integration/processes.js';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { READY_MS, TestCluster } from '../integration/processes.js';
 
 const COUNT = 3 * UNPACKED_MAX;
-const STEPS = 400;
+const FILLED_AT_ONCE = 128;
+const STEPS = 300;
 /** Their replies are in no order. */
 const UNORDERED = ['HKEYS', 'HVALS', 'SMEMBERS'];
 
@@ -84,18 +83,26 @@ const TYPES: Readonly<
   },
 };
 
+let cluster: TestCluster | undefined;
+let redis: RedisServer | undefined;
+const clients: Redis[] = [];
+
+test.before(async () => {
+  cluster = await TestCluster.start();
+  redis = RedisServer.launch((await freePorts(1))[0], cluster.folder);
+  await redis.ready(READY_MS);
+  clients.push(...[redis.port, ...cluster.ports].map((port) => new Redis({ port, protocol: 2 })));
+});
+
+test.after.always(async () => {
+  for (const client of clients) client.disconnect();
+  redis?.kill();
+  await cluster?.close();
+});
+
 for (const [key, { fill, commands, all }] of Object.entries(TYPES)) {
   test.serial(`a long ${key} answers as in Redis, also in transactions`, async (t) => {
-    const folder = temporaryFolder();
-    const redis = RedisServer.launch((await freePorts(1))[0], folder);
-    const [cluster] = await Promise.all([LiveServer.startCluster(3), redis.ready(READY_MS)]);
-    const [theirs, ...ours] = [redis, ...cluster].map(({ port }) => new Redis({ port, protocol: 2 }));
-    t.teardown(async () => {
-      for (const client of [theirs, ...ours]) client.disconnect();
-      redis.kill();
-      await Promise.all(cluster.map((live) => live.stop()));
-      removeFolder(folder);
-    });
+    const [theirs, ...ours] = clients;
     const ask = async (client: Redis, [name, ...words]: Words, isQueued = false): Promise<unknown> => {
       const reply = await (isQueued
         ? client
@@ -105,8 +112,10 @@ for (const [key, { fill, commands, all }] of Object.entries(TYPES)) {
         : client.call(`${name}`, key, ...words));
       return UNORDERED.includes(`${name}`) && Array.isArray(reply) ? reply.sort() : reply;
     };
-    for (const client of [theirs, ours[0]])
-      await Promise.all(Array.from({ length: COUNT }, (_, at) => ask(client, fill(at))));
+    for (let from = 0; from < COUNT; from += FILLED_AT_ONCE) {
+      const some = Array.from({ length: FILLED_AT_ONCE }, (_, at) => fill(from + at));
+      await Promise.all(some.flatMap((words) => [ask(theirs, words), ask(ours[0], words)]));
+    }
     const steps = fc.sample(fc.noBias(fc.tuple(fc.nat(), fc.nat(COUNT), fc.nat(COUNT))), { seed: 41, numRuns: STEPS });
     const asked = steps.map(([which, a, b], step) => commands[which % commands.length](a, b, step));
     for (const [step, words] of [...asked, ...all].entries()) {

@@ -1,6 +1,6 @@
 /** Commands that read a list, or change it anywhere. */
 import { LIST } from '../../collections/list.js';
-import { eachOf } from '../../collections/work.js';
+import { ITEMS_A_STEP } from '../../collections/work.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
@@ -53,7 +53,10 @@ export const listCommands: readonly CommandRow[] = [
       }
       const count = range.last - range.first + 1;
       out.array(count);
-      yield* eachOf(list.some(range.first, count), (value) => out.bulk(value));
+      for (let done = 0; done < count; done += ITEMS_A_STEP) {
+        if (done > 0) yield;
+        for (const value of list.some(range.first + done, Math.min(ITEMS_A_STEP, count - done))) out.bulk(value);
+      }
       return undefined;
     },
   }),
