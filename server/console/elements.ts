@@ -1,4 +1,5 @@
 /** The elements of a collection, a page at a time. */
+import { INDEX_MAX } from '../collections/array-names.js';
 import type { NodeReply } from '../dump-files/node-client.js';
 import type { ElementPage } from './api-fields.js';
 import type { InsideClient } from './inside-client.js';
@@ -26,6 +27,7 @@ const TYPES = new Map<string, TypeRow>([
   ['list', { length: 'LLEN', columns: ['index', 'element'], read: byRank('LRANGE', singles) }],
   ['zset', { length: 'ZCARD', columns: ['rank', 'member', 'score'], read: byRank('ZRANGE', pairsOf, 'WITHSCORES') }],
   ['stream', { length: 'XLEN', columns: ['id', 'field', 'value'], read: entries }],
+  ['array', { length: 'ARCOUNT', columns: ['index', 'value'], read: indexed }],
 ]);
 
 /** Null for a type that has no elements. */
@@ -72,4 +74,10 @@ async function entries(client: InsideClient, key: Buffer, cursor: string): Promi
     .map(listOf)
     .flatMap(([id, fields]) => pairsOf(fields).map((pair, at) => [at === 0 ? bytesOf(id) : null, ...pair]));
   return { rows, cursor: textOf(listOf(read[PAGE_SIZE])[0]) };
+}
+
+async function indexed(client: InsideClient, key: Buffer, cursor: string): Promise<Page> {
+  const read = await client.ask('ARSCAN', key, cursor || '0', String(INDEX_MAX), 'LIMIT', String(PAGE_SIZE + 1));
+  const rows = listOf(read).map(listOf);
+  return { rows: rows.slice(0, PAGE_SIZE), cursor: textOf(rows[PAGE_SIZE]?.[0]) };
 }

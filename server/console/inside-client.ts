@@ -29,7 +29,7 @@ export class InsideClient {
     const { remoteAddress, remotePort, localAddress, localPort } = browser;
     this.#connection = adopt(Object.assign(nodes, { remoteAddress, remotePort, localAddress, localPort }));
     this.#connection.name = 'console';
-    this.#client = new NodeClient(own, 'the node');
+    this.#client = new NodeClient(own, 'the node', true);
   }
 
   get isOpen(): boolean {

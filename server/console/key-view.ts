@@ -18,11 +18,11 @@ export async function keyView(client: InsideClient, key: Buffer): Promise<KeyVie
     throw error;
   });
   const type = textOf(await client.ask('TYPE', key));
-  const ttlMs = Number(await client.ask('PTTL', key));
+  const ttlMs = client.may('PTTL', key) ? Number(await client.ask('PTTL', key)) : -1;
   const known = { type, ttlMs: ttlMs < 0 ? null : ttlMs, copies };
   if (type !== 'string') return { ...known, length: await lengthOf(client, key, type), siblings: [], token: null };
-  const length = Number(await client.ask('STRLEN', key));
-  if (length <= VALUE_BYTES_MAX) return { ...known, length, ...(await siblingsOf(client, key)) };
+  const length = client.may('STRLEN', key) ? Number(await client.ask('STRLEN', key)) : null;
+  if (length === null || length <= VALUE_BYTES_MAX) return { ...known, length, ...(await siblingsOf(client, key)) };
   const beginning = textOf(await client.ask('GETRANGE', key, '0', String(ELEMENT_BYTES_MAX - 1)));
   return { ...known, length, siblings: [{ bytes: beginning, length, sha256: '' }], token: null };
 }

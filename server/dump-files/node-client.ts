@@ -30,8 +30,8 @@ export class NodeClient {
   #heard: (message: NodeReply) => void = () => undefined;
   #failed: (fault: Error) => void = () => undefined;
 
-  /** `socket`: to a node that asks for no login. */
-  constructor(socket: Duplex, address: string) {
+  /** `socket`: to a node that asks for no login. `isExact`: a number that JavaScript would round comes as its digits. */
+  constructor(socket: Duplex, address: string, isExact = false) {
     this.#socket = socket;
     this.#address = address;
     const take = (reply: unknown): void => {
@@ -45,7 +45,8 @@ export class NodeClient {
     };
     const parser = new RedisParser({
       returnBuffers: true,
-      returnReply: take,
+      stringNumbers: isExact,
+      returnReply: isExact ? (reply) => take(exact(reply)) : take,
       returnError: take,
       returnFatalError: () => this.#fail('does not speak the Redis protocol, or only over TLS'),
     });
@@ -118,6 +119,13 @@ export class NodeClient {
     this.#next = 0;
     this.#socket.destroy();
   }
+}
+
+/** Only numbers are strings in it. */
+function exact(reply: unknown): unknown {
+  if (Array.isArray(reply)) return reply.map(exact);
+  if (typeof reply !== 'string') return reply;
+  return Number.isSafeInteger(Number(reply)) ? Number(reply) : Buffer.from(reply);
 }
 
 /** In one piece: many short ones would cost more than the words themselves. */

@@ -83,7 +83,10 @@ async function follow({ source, address, mode }: FollowOptions): Promise<number>
   } finally {
     line.end();
   }
-  if (isOver) await endAt(address);
+  if (isOver) {
+    await endAt(address);
+    process.stdout.write('the cluster follows nobody any more: clients can write\n');
+  }
   return tellResult(copying);
 }
 

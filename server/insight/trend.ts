@@ -2,6 +2,8 @@
 import { FULL_IN_S_MAX, MS_PER_S, STEP_MS, TREND_STEPS } from './limits.js';
 
 const PARTS = 4;
+/** Five minutes tell of half a day, and an hour of six days. A node that has just started always grows. */
+const AHEAD_FACTOR_MAX = 144;
 /** Each quarter of the time must have brought this share of an even growth. A single leap is no trend. */
 const STEADY_SHARE = 1 / 3;
 
@@ -25,7 +27,8 @@ export function fullInS(values: readonly number[], roomLeft: number): number | n
   const growth = growthPerSecond(values);
   if (growth === null) return null;
   const seconds = Math.round(Math.max(0, roomLeft) / growth);
-  return seconds > FULL_IN_S_MAX ? null : seconds;
+  const seenS = (values.length * STEP_MS) / MS_PER_S;
+  return seconds > Math.min(FULL_IN_S_MAX, seenS * AHEAD_FACTOR_MAX) ? null : seconds;
 }
 
 /** Means of quarters, because collectors and compactions make a saw of each line. */

@@ -9,7 +9,7 @@ import { Answered, Card, Name, Quiet } from './parts.js';
 import { goTo, linkTo, linkToKey, type Place } from './place.js';
 import type { ViewProps } from './view-props.js';
 
-const TYPES = ['string', 'hash', 'list', 'set', 'zset', 'stream'];
+const TYPES = ['string', 'hash', 'list', 'set', 'zset', 'stream', 'array'];
 const PREFIXES_MAX = 12;
 
 export function KeysView({ place, databases }: ViewProps) {

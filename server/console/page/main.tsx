@@ -65,7 +65,10 @@ function Console({ welcome, logOut }: { welcome: Welcome; logOut: () => void }) 
       </header>
       <Verdict status={status} />
       <main class={status.fault?.status === 0 ? 'stale' : undefined}>
-        <View place={place} status={status} nodes={nodes} databases={welcome.databases} />
+        {/* Behind the first status, which gives the nodes their names and colours. */}
+        {(status.answer ?? status.fault) && (
+          <View place={place} status={status} nodes={nodes} databases={welcome.databases} />
+        )}
       </main>
     </>
   );

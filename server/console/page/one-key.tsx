@@ -10,6 +10,13 @@ import { Answered, Bytes, Card, type Column, countOf, Name, Quiet, spanText, Tab
 import { Groups } from './queues-view.js';
 import { letterOf, Siblings } from './siblings.js';
 
+const ROLES: Readonly<Record<string, string>> = {
+  primary: 'replica',
+  receiver: 'becomes a replica',
+  retiring: 'was a replica',
+  fallback: 'stands in',
+};
+
 export function OneKey({ named }: { named: NamedKey }) {
   const [readings, setReadings] = useState(0);
   const [isMerged, setMerged] = useState(false);
@@ -49,7 +56,7 @@ function Facts({ of: { type, length, ttlMs } }: { of: KeyView }) {
   return (
     <p class="quiet">
       <span class="tag">{type}</span>{' '}
-      {[...size, ttlMs === null ? 'does not expire' : `expires in ${spanText(ttlMs / 1000)}`].join(' · ')}
+      {[...size, ...(ttlMs === null ? [] : [`expires in ${spanText(ttlMs / 1000)}`])].join(' · ')}
     </p>
   );
 }
@@ -96,7 +103,7 @@ function Replicas({ view }: { view: KeyView }) {
   }
   const columns: Column<Replica>[] = [
     { title: 'node', cell: ({ address }) => address },
-    { title: 'role', cell: ({ role }) => role },
+    { title: 'role', cell: ({ role }) => ROLES[role] ?? role },
     {
       title: 'holds',
       cell: ({ state, versions, missing }) => (
@@ -113,7 +120,9 @@ function Replicas({ view }: { view: KeyView }) {
   return (
     <Card title="Replicas" note={`partition ${copies.partition} · ${agreementOf(copies)}`}>
       <Table rows={copies.replicas} columns={columns} />
-      {type !== 'string' && type !== 'none' && <Quiet>Of a long collection this is only the key's own row.</Quiet>}
+      {type !== 'string' && type !== 'none' && (
+        <Quiet>The elements of a long collection are kept apart, and are not compared here.</Quiet>
+      )}
     </Card>
   );
 }
@@ -129,8 +138,12 @@ function Held({ version, view: { siblings } }: { version: Version; view: KeyView
   return (
     <div class="held" title={`dot ${version.dot}`}>
       {sibling >= 0 && <span class="tag busy">{letterOf(sibling)}</span>}{' '}
-      {version.isDeletion ? 'a deletion' : bytesText(version.bytes)} of {timeText(version.written)}{' '}
-      {!version.isDeletion && <code class="quiet">{version.sha256.slice(0, 8)}</code>}{' '}
+      {version.isDeletion ? 'a deletion' : bytesText(version.bytes)}, written {timeText(version.written)}{' '}
+      {!version.isDeletion && (
+        <code class="quiet" title="The beginning of its SHA-256">
+          {version.sha256.slice(0, 8)}
+        </code>
+      )}{' '}
       {version.isSuperseded && <span class="tag poor">replaced elsewhere</span>}
     </div>
   );

@@ -19,9 +19,9 @@ const QUEUE_COLUMNS: readonly Column<Queue>[] = [
 const GROUP_COLUMNS: readonly Column<Group>[] = [
   { title: 'stream', kind: 'bytes', cell: (key) => <KeyLink to={key} /> },
   { title: 'group', kind: 'bytes', cell: ({ name }) => <Name of={name} /> },
-  { title: 'consumers', kind: 'number', cell: ({ consumers }) => countText(consumers) },
-  { title: 'not delivered', kind: 'number', cell: ({ lag }) => (lag === null ? '?' : countText(lag)) },
   { title: 'pending', kind: 'number', cell: ({ pending }) => countText(pending) },
+  { title: 'not delivered', kind: 'number', cell: ({ lag }) => (lag === null ? '?' : countText(lag)) },
+  { title: 'consumers', kind: 'number', cell: ({ consumers }) => countText(consumers) },
   { title: 'oldest pending', kind: 'number', cell: ({ oldestPending }) => oldestPending ?? '–' },
 ];
 

@@ -65,7 +65,7 @@ function partOf({ usedBytes, maxBytes }: Use): number {
 }
 
 function fullText({ fullInS, relief }: Use) {
-  if (fullInS === null) return <span class="quiet">no steady growth</span>;
+  if (fullInS === null) return <span class="quiet">not in sight</span>;
   if (relief !== undefined) return `in ${spanText(fullInS)}, then ${relief}`;
   return <span class={fullInS < SOON_S ? 'tag poor' : undefined}>in {spanText(fullInS)}</span>;
 }

@@ -11,6 +11,7 @@ export function UnderWay({ status }: { status: StatusReport }) {
   const { nodes, views, transfers } = status;
   const repaired = Object.values(views).reduce((sum, view) => sum + view.repaired, 0);
   const lately = useRise(repaired, status.at);
+  const isBeginning = status.ring.moving.length > 0 && transfers.every((one) => one.partitionsDone === one.partitions);
   const name = (id: string) => <NodeName id={id} nodes={nodes} />;
   const lines: ComponentChildren[] = [
     ...transfers
@@ -42,6 +43,7 @@ export function UnderWay({ status }: { status: StatusReport }) {
         ),
       );
     }),
+    ...(isBeginning ? [`${countOf(status.ring.moving.length, 'partition')} will move`] : []),
     ...(lately > 0 ? [`Reads and comparisons have just repaired ${countOf(lately, 'key')}`] : []),
   ];
   return (

@@ -26,7 +26,7 @@ export function Verdict({ status: { answer, fault } }: { status: Asked<StatusRep
     <Banner
       kind={isWritable ? 'poor' : 'bad'}
       title="Not well"
-      more={isWritable ? 'The cluster takes writes.' : 'Writes are refused.'}
+      more={isWritable ? 'The cluster takes writes.' : 'Clients get errors.'}
     >
       <ul>{lines.slice(0, FAULTS_SHOWN)}</ul>
       {lines.length > FAULTS_SHOWN && (

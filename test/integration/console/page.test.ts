@@ -94,7 +94,7 @@ test.serial('two siblings are merged by hand, and a value written meanwhile stay
   await page.locator('.key-list', { hasText: /^cart:42string$/ }).click();
   await shown(page, 'cart:42', '2 siblings');
   t.deepEqual((await page.locator('.siblings pre').allTextContents()).sort(), ['milk,bread', 'milk,eggs']);
-  t.is(await page.getByRole('row', { name: /primary/ }).count(), 3);
+  t.is(await page.getByRole('row', { name: /replica/ }).count(), 3);
 
   await page.getByLabel('Merged value').fill('milk,bread,eggs');
   const [seenByOther] = (await client.call('GET', 'cart:42', 'CONTEXT')) as [string];

@@ -130,7 +130,8 @@ test.serial('long values are cut, every element is on one page, and a merge keep
   await client.rpush('list', ...names);
   await client.zadd('zset', ...names.flatMap((name) => [1, name]));
   await Promise.all(names.map((name) => client.xadd('stream', '*', name, 'v')));
-  for (const type of ['hash', 'set', 'list', 'zset', 'stream']) {
+  await client.call('ARMSET', 'array', ...names.flatMap((name, at) => [String(2n ** 62n + BigInt(3 * at)), name]));
+  for (const type of ['hash', 'set', 'list', 'zset', 'stream', 'array']) {
     t.like(await viewOf(type), { type, length: names.length });
     const seen: string[] = [];
     let cursor = '';
