@@ -2,6 +2,7 @@
  * Commands that are functions of one key. Those that write run at the node that coordinates the key, one after the other, and the answer
  * travels back as it is. Those that only read run here, on what R replicas hold. In a transaction or a script all run on its view.
  */
+import { getHeapStatistics } from 'node:v8';
 import { requestBytes } from '../../cluster/coordinator/changes/command.js';
 import { WRONG_TYPE } from '../../cluster/coordinator/changes/held.js';
 import { TOO_MANY } from '../../cluster/coordinator/collections/large-collections.js';
@@ -51,6 +52,8 @@ export interface KeyFunction<T = unknown> {
   run(held: T, asked: Asked): string | undefined | Work<string | undefined>;
 }
 
+/** A collection that is read as one value becomes objects of up to 400 bytes each. V8 ends a process whose heap is full. */
+const AS_OBJECTS_MAX = (0.7 * getHeapStatistics().heap_size_limit) / 400;
 const WORDS_MAX = 2 ** 21;
 /** Longer than any name of a command or an option. */
 const WORD_SHOWN_MAX = 32;
@@ -198,6 +201,8 @@ class FunctionsOnKey implements OpenKey {
     if (found === undefined && args[0]?.equals(MOMENT)) return Buffer.from(`:${this.#key.moment()}\r\n`);
     if (this.room === 'part' && namesLookedAt(args) === undefined) return this.#ended(`ERR ${TOO_MANY.reason}`);
     if (this.room === 'full' && LENGTHENS.has(name)) return this.#ended(`OOM ${TOO_MANY.reason}`);
+    const isTooMany = name === ALL_ELEMENTS && args[2] === undefined && this.#key.size > AS_OBJECTS_MAX;
+    if (isTooMany) return this.#ended(`ERR ${TOO_MANY.reason}`);
     if (name === ALL_ELEMENTS) return this.#whole(args);
     const error = found === undefined ? `ERR this node does not know ${name}` : this.#key.begin(found, args, out);
     return typeof error === 'object' ? this.#endedLater(error) : this.#ended(error);
@@ -405,6 +410,11 @@ export class OnceOpen {
     return [encodeCollection({ type, clock, elements })];
   }
 
+  /** How many elements a collection has. */
+  get size(): number {
+    return this.#type?.size?.(this.#open) ?? 0;
+  }
+
   moment(): number {
     return this.#held.dot().counter;
   }
@@ -414,7 +424,7 @@ export class OnceOpen {
     const { newest, elements = [], others = 0 } = this.#held;
     const type = this.#type;
     if (newest?.kind !== LARGE || type?.name === undefined || this.isMissing) return Buffer.alloc(0);
-    const count = Math.max(type.size?.(this.#open) ?? 0, others === 0 ? 0 : elements.length + others);
+    const count = Math.max(this.size, others === 0 ? 0 : elements.length + others);
     return encodeSample(type.name, count, this.each());
   }
 

@@ -141,7 +141,7 @@ export function besideHead(
  * side has removed of what the other had stays removed.
  */
 export function mergedInto(
-  rows: readonly Element[],
+  rows: Iterable<Element>,
   { type, hidden }: LargeHead,
   { clock, elements }: Collection,
 ): Map<string, Element | undefined> {

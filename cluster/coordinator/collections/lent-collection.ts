@@ -11,8 +11,9 @@ import { TOO_MANY_ACTORS } from '../copies/put-refusals.js';
 import { encodeSuccessor } from '../copies/successor.js';
 import type { ChangedKey } from '../transaction/taken.js';
 import type { KeyMinting, LentKey } from '../turns/runs-turns.js';
-import type { HeadHeld, LargeCollections, OpenCollection } from './large-collections.js';
+import type { LargeCollections } from './large-collections.js';
 import { HEAD_AGAIN_MS } from './limits.js';
+import type { HeadHeld, OpenCollection } from './open-collections.js';
 
 const SPOILED: Failure = { code: 'Overloaded', reason: 'a command was refused when it had begun' };
 
@@ -51,7 +52,7 @@ export class LentCollection implements LentKey {
   get emptied(): Written {
     const { newest } = this.#held;
     const hidden = newest === undefined ? new Map() : decodeHead(newest.value).hidden;
-    return { tombstone: true, expiryMs: 0, value: encodeSeen(this.#large.seen(this.#address, hidden)) };
+    return { tombstone: true, expiryMs: 0, value: encodeSeen(this.#large.writer.seen(this.#address, hidden)) };
   }
 
   async rows(hasHead: boolean): Promise<readonly ChangedKey[] | Failure> {
@@ -60,7 +61,7 @@ export class LentCollection implements LentKey {
     if (changes.size === 0) return [];
     const { replica, clockEntriesMax } = this.#node;
     const minting = { ...this.#minting, clockEntriesMax, isMember: this.#node.isMember.bind(this.#node) };
-    const rows = this.#large.rowsOf(this.#address, this.#open, changes);
+    const rows = this.#large.writer.rowsOf(this.#address, this.#open, changes);
     const { newest, nowMs, clock } = this.#held;
     if (!hasHead && newest !== undefined && nowMs - this.#open.headAtMs > HEAD_AGAIN_MS) {
       const { expiryMs, value } = newest;

@@ -12,8 +12,9 @@ import { type Asked, AskedCommands } from '../turns/asked.js';
 import { headHeld } from '../turns/key-found.js';
 import { KeyView } from '../turns/key-view.js';
 import { besideHead } from './growth.js';
-import { type HeadHeld, type LargeCollections, type OpenCollection, TOO_MANY } from './large-collections.js';
+import { type LargeCollections, TOO_MANY } from './large-collections.js';
 import { OPENING_MS, ROWS_WRITTEN_AT_ONCE } from './limits.js';
+import type { HeadHeld, OpenCollection } from './open-collections.js';
 
 /** The turn of a key that commands have. */
 interface TurnOfCommands {
@@ -119,11 +120,11 @@ async function run(
   // The key's own row has more than the head, and is to have that alone.
   const isSpoiled = beside?.isAlone === false;
   if (isSpoiled) open.headAtMs = 0;
-  if (written !== undefined) answer(await large.replace(address, held, written));
+  if (written !== undefined) answer(await large.writer.replace(address, held, written));
   else if (changes.size > 0 || isSpoiled || open.key.isMissing) {
     // Where nothing has changed, all elements may have expired: the key goes too.
     // Another lead may begin anew, and must find what both take over in the same rows.
-    const isWritten = large.write(address, open, held, changes, answer, joined === undefined);
+    const isWritten = large.writer.write(address, open, held, changes, answer, joined === undefined);
     if (!(typeof isWritten === 'boolean' ? isWritten : await isWritten)) {
       turn.runAgain();
       return;

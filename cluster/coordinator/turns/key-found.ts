@@ -10,8 +10,8 @@ import { COLLECTION } from '../../version/kinds.js';
 import { heldIn } from '../changes/change.js';
 import { keyHeld } from '../changes/command.js';
 import type { Applying } from '../changes/held.js';
-import type { HeadHeld } from '../collections/large-collections.js';
 import { SMALL_BYTES_MAX } from '../collections/limits.js';
+import type { HeadHeld } from '../collections/open-collections.js';
 import type { Coordination } from '../coordination.js';
 
 /** What the object of a key says, without what this node's own replica has of it. */

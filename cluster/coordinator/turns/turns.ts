@@ -4,7 +4,6 @@
  */
 import type { Summary } from '../../census/collections.js';
 import type { Failure } from '../../failure.js';
-import { whenKnown } from '../../replica/when-known.js';
 import { type Address, isElement } from '../../ring/address.js';
 import { readActor } from '../../version/actor.js';
 import { decodeObject, type ObjectBytes } from '../../version/codec.js';
@@ -12,11 +11,13 @@ import { LARGE } from '../../version/kinds.js';
 import { decodeHead } from '../../version/large-collection.js';
 import type { Peer } from '../../wire/peer.js';
 import { NEVER_US } from '../asking/forward-stamp.js';
+import { knownRows } from '../collections/collection-writer.js';
 import { besideHead } from '../collections/growth.js';
-import { type HeadHeld, LargeCollections } from '../collections/large-collections.js';
+import { LargeCollections } from '../collections/large-collections.js';
 import { LentCollection } from '../collections/lent-collection.js';
 import { AGREE_TRIES_MAX, OPENING_MS } from '../collections/limits.js';
 import type { LongAnswers } from '../collections/long-answers.js';
+import type { HeadHeld } from '../collections/open-collections.js';
 import type { Coordination } from '../coordination.js';
 import { type Asked, AskedCommands } from './asked.js';
 import { hasTooMany, headIn } from './key-found.js';
@@ -115,7 +116,7 @@ export class Turns implements RunsTurns {
         const whole = await large.whole(address, now, held);
         return 'code' in whole ? whole : { object: whole };
       }
-      const failure = (await large.absorb(address, held, small)) ?? (await known(node, address));
+      const failure = (await large.absorb(address, held, small)) ?? (await knownRows(node, [address]));
       if (failure !== undefined) return failure;
       now = Buffer.from(node.replica.peek(address) ?? now);
     }
@@ -145,8 +146,4 @@ export class Turns implements RunsTurns {
     this.#large ??= new LargeCollections(this.#nodeOf());
     return this.#large;
   }
-}
-
-function known({ replica }: Coordination, address: Address): Promise<Failure | undefined> {
-  return new Promise((resolve) => whenKnown(replica, [address], resolve));
 }

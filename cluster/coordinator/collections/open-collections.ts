@@ -1,0 +1,126 @@
+/** Which large collections are open at this node, and which of them are closed when memory is short. */
+import type { Summary } from '../../census/collections.js';
+import type { KeyHeld, OpenKey } from '../../ports/commands.js';
+import type { Address } from '../../ring/address.js';
+import type { ObjectBytes } from '../../version/codec.js';
+import type { Element } from '../../version/collection.js';
+import { newestKind } from '../../version/encoded.js';
+import { LARGE } from '../../version/kinds.js';
+import type { VersionVector } from '../../version/object.js';
+import type { Coordination } from '../coordination.js';
+import type { ElementExpiries } from './element-expiries.js';
+import type { ElementRuns } from './element-runs.js';
+import { CHEAP_ELEMENTS_MAX, FULL_SHARE, OPEN_ELEMENT_BYTES, OPEN_IDLE_MS, OPEN_SHARE_MAX } from './limits.js';
+
+/** What a turn has found of the key's own row. */
+export interface HeadHeld extends KeyHeld {
+  /** All that it has seen of that row. What others write there meanwhile stays. */
+  readonly clock: VersionVector;
+}
+
+export interface OpenCollection {
+  readonly address: Address;
+  readonly key: OpenKey;
+  /** The value of the key's own row, which says what is hidden. */
+  readonly head: Buffer;
+  /** What the own replica has while nobody else has written. */
+  summary: Summary;
+  /** What was written to the key's own row last. */
+  headAtMs: number;
+  readonly expiries: ElementExpiries;
+  /** Of a list or a stream. */
+  readonly runs: ElementRuns | undefined;
+  /** When `tidy` first saw that nobody used it. Undefined: somebody has since. */
+  idleSinceMs: number | undefined;
+  /** How many elements count as open. */
+  count: number;
+  /** The names of the rows that others have written since. */
+  readonly changed: Set<string>;
+  /** What the last turn has found. */
+  found?: Found;
+}
+
+/** The key's own row, and what it says. */
+export interface Found {
+  readonly object: ObjectBytes;
+  readonly held: HeadHeld;
+}
+
+/** What has become of elements, by name. Undefined: deleted. */
+export type Changes = ReadonlyMap<string, Element | undefined>;
+
+export class OpenCollections {
+  readonly #node: Coordination;
+  /** By the name of the address. Those that were used last come last. */
+  readonly #open = new Map<string, OpenCollection>();
+  #elements = 0;
+
+  constructor(node: Coordination) {
+    this.#node = node;
+  }
+
+  get({ name }: Address): OpenCollection | undefined {
+    return this.#open.get(name);
+  }
+
+  has({ name }: Address): boolean {
+    return this.#open.has(name);
+  }
+
+  add(open: OpenCollection): void {
+    this.remove(open.address);
+    this.#open.set(open.address.name, open);
+    open.count = 0;
+    this.count(open);
+  }
+
+  /** It may have been closed while somebody waited to use it. */
+  used(open: OpenCollection): void {
+    open.idleSinceMs = undefined;
+    this.add(open);
+  }
+
+  remove({ name }: Address): void {
+    const open = this.#open.get(name);
+    if (open === undefined) return;
+    this.#elements -= open.count;
+    this.#open.delete(name);
+  }
+
+  /** Closes collections that were not used for longest until so many more elements can be open. */
+  makeRoom(count: number): void {
+    const { openElementsMax, replica, world } = this.#node;
+    const idleMax = (replica.memoryBytesMax * OPEN_SHARE_MAX) / OPEN_ELEMENT_BYTES;
+    const nowMs = world.clock.nowMs();
+    for (const [name, old] of this.#open) {
+      const isIdle = nowMs - (old.idleSinceMs ?? nowMs) > OPEN_IDLE_MS;
+      // To close a long one that is in use would only have it read again.
+      const mayGo = isIdle || old.count < CHEAP_ELEMENTS_MAX;
+      if (this.#elements + count <= Math.min(idleMax, openElementsMax)) break;
+      if (!mayGo && this.#elements + count <= openElementsMax) continue;
+      this.#open.delete(name);
+      this.#elements -= old.count;
+    }
+  }
+
+  /** Gives back the memory of collections that are no more, or that nobody uses. To be called now and then. */
+  tidy(): void {
+    const { replica, world } = this.#node;
+    for (const open of this.#open.values()) {
+      const { address } = open;
+      const head = replica.peek(address);
+      const isGone = head === null || (head !== undefined && newestKind(head) !== LARGE);
+      if (isGone || replica.elements.knownSummary(address)?.count === 0) this.remove(address);
+      open.idleSinceMs ??= world.clock.nowMs();
+    }
+    this.makeRoom(0);
+  }
+
+  /** Takes note of how many elements it has now. */
+  count(open: OpenCollection): void {
+    const count = open.runs?.size ?? Math.max(0, open.summary.count);
+    this.#elements += count - open.count;
+    open.count = count;
+    open.key.room = count > this.#node.openElementsMax * FULL_SHARE ? 'full' : 'enough';
+  }
+}
