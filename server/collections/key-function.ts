@@ -197,8 +197,8 @@ class FunctionsOnKey implements OpenKey {
     const out = this.#out;
     out.resp = resp;
     this.#tellsFacts = tellsFacts;
-    if (found === undefined && args[0]?.equals(SAMPLE)) return this.#key.sample();
-    if (found === undefined && args[0]?.equals(MOMENT)) return Buffer.from(`:${this.#key.moment()}\r\n`);
+    if (found === undefined && args[0]?.equals(SAMPLE)) return this.#told(this.#key.sample());
+    if (found === undefined && args[0]?.equals(MOMENT)) return this.#told(this.#key.moment());
     if (this.room === 'part' && namesLookedAt(args) === undefined) return this.#ended(`ERR ${TOO_MANY.reason}`);
     if (this.room === 'full' && LENGTHENS.has(name)) return this.#ended(`OOM ${TOO_MANY.reason}`);
     const isTooMany = name === ALL_ELEMENTS && args[2] === undefined && this.#key.size > AS_OBJECTS_MAX;
@@ -208,12 +208,17 @@ class FunctionsOnKey implements OpenKey {
     return typeof error === 'object' ? this.#endedLater(error) : this.#ended(error);
   }
 
+  /** The last byte of an answer may be anything, so those who ask for facts always get some. */
+  #told(answer: Buffer): Buffer {
+    return this.#tellsFacts ? Buffer.concat([answer, Buffer.of(TOLD)]) : answer;
+  }
+
   *#whole([, most, form]: Read['args']): Work<Buffer> {
     const pieces = yield* this.#key.whole(
       most === undefined ? Number.POSITIVE_INFINITY : Number(most),
       form !== undefined,
     );
-    // Its last byte may be anything, so those who ask for facts always get some.
+    // As `#told`.
     return yield* joined(this.#tellsFacts ? [...pieces, Buffer.of(TOLD)] : pieces);
   }
 
@@ -415,11 +420,12 @@ export class OnceOpen {
     return this.#type?.size?.(this.#open) ?? 0;
   }
 
-  moment(): number {
-    return this.#held.dot().counter;
+  /** See `sample.ts`. Empty: the key holds no large collection. */
+  moment(): Buffer {
+    return Buffer.from(this.#held.newest?.kind === LARGE ? `:${this.#held.dot().counter}\r\n` : '');
   }
 
-  /** See `sample.ts`. Empty: the key holds no large collection. */
+  /** As `moment`. */
   sample(): Buffer {
     const { newest, elements = [], others = 0 } = this.#held;
     const type = this.#type;

@@ -129,3 +129,19 @@ test('clients that add to a field of a long hash by WATCH lose nothing', async (
   await Promise.all(clients.map(add));
   t.is(await clients[0].ask('HGET long count'), bulk(String(each * clients.length)));
 });
+
+test('a look at a long collection is the same while events are on, and causes none', async (t) => {
+  const live = await LiveServer.start({}, undefined, undefined, { smallElementsMax: 8 });
+  t.teardown(() => live.stop());
+  const [client, listener] = await Promise.all([live.connect(), live.connect()]);
+  await client.ask(`RPUSH long ${Array.from({ length: 100 }, () => '"\\xff"').join(' ')}`);
+  const look = () => client.ask('WATCH long\r\nMEMORY USAGE long\r\nOBJECT ENCODING long');
+  const before = await look();
+  await client.ask('CONFIG SET notify-keyspace-events KEA');
+  await listener.ask('HELLO 3\r\nPSUBSCRIBE __keyspace*');
+  t.is(await look(), before);
+  await client.ask('LPOP long');
+  let heard = '';
+  while (!heard.includes('lpop')) heard += await listener.ask('PING');
+  t.is(heard.match(/pmessage/g)?.length, 1);
+});
