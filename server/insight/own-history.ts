@@ -1,4 +1,5 @@
 /** What a node notes of itself at the end of each step, and what it tells of that. */
+
 import type { ClusterNode } from '../../cluster/node.js';
 import { evictionPolicy } from '../admission/eviction.js';
 import type { Command, CommandTable } from '../catalogue/command-table.js';
@@ -6,6 +7,7 @@ import { memoryAllowed } from '../config/cache-bytes.js';
 import type { Settings } from '../config/settings.js';
 import type { DiskMeter } from '../observe/disk-meter.js';
 import type { LatencyBook } from '../observe/latency-book.js';
+import { usageNow } from '../observe/memory-meter.js';
 import { Distribution } from './durations.js';
 import type { ToldHistory, ToldStep } from './merge-history.js';
 import { type CommandStep, Steps, type Usage } from './steps.js';
@@ -79,7 +81,7 @@ export class OwnHistory {
   #endStep(endMs: number): void {
     const { node, commands, disk } = this.#parts;
     const usage: Usage = {
-      residentBytes: process.memoryUsage.rss(),
+      residentBytes: usageNow().rss,
       cachedBytes: node.replica.stats().bytes,
       dataBytes: node.replica.space.bytes,
       diskUsedBytes: disk.space === undefined ? null : disk.space.allBytes - disk.space.freeBytes,

@@ -1,5 +1,6 @@
 import type { ClusterNode } from '../../cluster/node.js';
 import type { ClientRegistry } from '../net/client-registry.js';
+import { codeOf } from '../net/listen-error.js';
 
 /** Bytes of this process. */
 export interface ProcessMemory {
@@ -32,7 +33,7 @@ export class MemoryMeter {
   ) {}
 
   measure(): ProcessMemory {
-    const { rss: resident, heapTotal, external } = process.memoryUsage();
+    const { rss: resident, heapTotal, external } = usageNow();
     const used = usedNow();
     this.#peak = Math.max(this.#peak, used);
     const dataset = Math.min(used, this.node.replica.stats().bytes);
@@ -51,7 +52,19 @@ export class MemoryMeter {
   }
 }
 
+let lastUsage = process.memoryUsage();
+
+/** Linux tells it in a file. Where the process can open no more, it is what was told last. */
+export function usageNow(): NodeJS.MemoryUsage {
+  try {
+    lastUsage = process.memoryUsage();
+  } catch (error) {
+    if (!/^E[MN]FILE$/.test(codeOf(error))) throw error;
+  }
+  return lastUsage;
+}
+
 function usedNow(): number {
-  const { heapUsed, external } = process.memoryUsage();
+  const { heapUsed, external } = usageNow();
   return heapUsed + external;
 }

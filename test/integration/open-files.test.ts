@@ -80,6 +80,9 @@ test.serial('a store that could not open a file is opened again, with all that w
   const used = new Set(readdirSync(`/proc/${pid}/fd`).map(Number));
   let free = 0;
   while (used.has(free)) free++;
+  // Linux tells the memory of a process in a file.
+  limitFiles(free);
+  t.regex(await client.info('memory'), /^used_memory_rss:[1-9]/m);
   const taken: string[] = [];
   // The journal may lack a file first. It goes on by itself once there is one.
   for (let round = 0; hasSaid('the store takes no writes') === 0; round++) {
