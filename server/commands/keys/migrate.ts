@@ -11,7 +11,7 @@ import { refusesKeys } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { failureText, NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import { hasNewElements, type KeyMark, markKey, stateOf } from '../key-state.js';
+import { hasNewElements, isThere, type KeyMark, markKey, stateOf } from '../key-state.js';
 import { keepsSiblings, readable, shownAt, shownExpiryMs } from '../shown-sibling.js';
 import { askingBy, beginAlone, getEach, inOneStep, modifyStep, type Steps } from '../steps.js';
 import { MigrationFault, type OtherAddress, OtherServer } from './other-server.js';
@@ -122,7 +122,7 @@ async function sendAll(
   try {
     for (const { name, address: from } of keys) {
       const mark = await markOf(server, session, from);
-      const read = await readFor(server, session, from);
+      const read = isThere(mark.state) ? await readFor(server, session, from) : undefined;
       if (read === undefined) continue;
       sent.found++;
       target ??= await OtherServer.open(server.security, address);
