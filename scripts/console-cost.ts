@@ -20,7 +20,7 @@ const { values: wishes } = parseArgs({
   options: {
     seconds: { type: 'string', default: '60' },
     nodes: { type: 'string', default: '3' },
-    views: { type: 'string', default: 'closed,cluster,load,top,queues' },
+    views: { type: 'string', default: 'cluster,load,top,queues,closed' },
   },
 });
 const ports = await Promise.all(
@@ -36,7 +36,7 @@ try {
   await startAll(nodes, READY_MS);
   const shop = new Shop(ports[0].port);
   await shop.fill().finally(() => shop.close());
-  await pause(SETTLE_MS);
+  await pause(6 * SETTLE_MS);
   console.log('| view | % of a processor: the node that serves it | each other node |\n|---|---:|---:|');
   for (const view of wishes.views.split(',')) {
     const page = await browser.newPage();

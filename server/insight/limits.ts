@@ -49,7 +49,7 @@ export const LARGEST_KEPT = 256;
 /** How often the survey looks for work. */
 export const SURVEY_LOOK_MS = 1000;
 /** After a partition that was walked before, it rests so long for each key. */
-export const REWALK_REST_MS_PER_UNIT = 10;
+export const REWALK_REST_MS_PER_UNIT = 30;
 /** What the governor is told for opening a scan, and how many bytes count as one more key. */
 export const SCAN_UNITS = 4;
 export const UNIT_BYTES = 8192;

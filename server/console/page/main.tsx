@@ -27,7 +27,7 @@ const STATUS_WITHIN_MS = 8000;
 
 /** The asked node reads the answers of all nodes, so a large cluster is asked less often. */
 function statusPauseMs(status: StatusReport | undefined): number {
-  return Math.max(2000, 100 * (status?.nodes.length ?? 0));
+  return Math.max(3000, 100 * (status?.nodes.length ?? 0));
 }
 
 function Console({ welcome, logOut }: { welcome: Welcome; logOut: () => void }) {

@@ -7,7 +7,9 @@ import { ask, useAsked } from './ask.js';
 import { Answered, Card, type Column, countOf, KeyLink, Name, Quiet, Silent, Table } from './parts.js';
 import type { ViewProps } from './view-props.js';
 
-const PAUSE_MS = 5000;
+const PAUSE_MS = 10_000;
+
+const FIRST_PAUSE_MS = 3000;
 
 const QUEUE_COLUMNS: readonly Column<Queue>[] = [
   { title: 'key', kind: 'bytes', cell: (key) => <KeyLink to={key} /> },
@@ -26,7 +28,11 @@ const GROUP_COLUMNS: readonly Column<Group>[] = [
 ];
 
 export function QueuesView({ nodes }: ViewProps) {
-  const queues = useAsked(() => ask('queues', {}), [], Math.max(PAUSE_MS, 100 * nodes.length));
+  const queues = useAsked(
+    () => ask('queues', {}),
+    [],
+    (report) => (report?.complete === false ? FIRST_PAUSE_MS : PAUSE_MS),
+  );
   const streams = (queues.answer?.queues ?? []).filter(({ type }) => type === 'stream').slice(0, STREAMS_MAX);
   return (
     <>

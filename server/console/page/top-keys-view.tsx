@@ -12,7 +12,7 @@ const BIG_COLUMNS: readonly Column<BigKey>[] = [
 ];
 
 export function TopKeysView({ nodes }: ViewProps) {
-  const hot = useAsked(() => ask('hotKeys', {}), [], Math.max(2000, 100 * nodes.length));
+  const hot = useAsked(() => ask('hotKeys', {}), [], Math.max(3000, 100 * nodes.length));
   const big = useAsked(
     () => ask('bigKeys', {}),
     [],
