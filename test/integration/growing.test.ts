@@ -81,7 +81,7 @@ test.serial(
     await allThere(t, base);
     await allThere(t, base + 3);
     const next = joining.replaceAll(`${base + 3}`, `${base + 4}`).replaceAll(`${base + 10_003}`, `${base + 10_004}`);
-    const lonely = next.replace(/--seeds \S+/, '');
+    const lonely = next.replace(/--seeds \S+/, '').replace(/--console-port \S+/, '');
     t.not(lonely, next);
     launchLine(t, lonely, ENVIRONMENT);
     await waitUntil('it answers', READY_MS, async () => (await ask(base + 4, 'PING')) === 'PONG' || 'no PONG');

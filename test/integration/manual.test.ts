@@ -7,7 +7,9 @@ import { runProgram, TestCluster, temporaryFolder } from './processes.js';
 const PAGES = [
   'README.md',
   'cluster/guarantees.md',
-  ...readdirSync('server/docs').map((page) => `server/docs/${page}`),
+  ...readdirSync('server/docs')
+    .filter((name) => name.endsWith('.md'))
+    .map((page) => `server/docs/${page}`),
 ];
 /** These install or start something, need another program, wait for ever, or a node with a file of options. */
 const ELSEWHERE =

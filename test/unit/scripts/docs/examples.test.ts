@@ -12,11 +12,13 @@ const DOCS = 'server/docs';
 const SECRET = { '/etc/cartwheel/secret': 'a secret of this test' };
 
 /** The blocks without a language, with the page where each stands. */
-const examples = readdirSync(DOCS).flatMap((page) =>
-  [...readFileSync(join(DOCS, page), 'utf8').matchAll(/^```(\w*)\n(.*?)^```$/gms)].flatMap(([, language, text = '']) =>
-    language === '' ? [{ page, text }] : [],
-  ),
-);
+const examples = readdirSync(DOCS)
+  .filter((name) => name.endsWith('.md'))
+  .flatMap((page) =>
+    [...readFileSync(join(DOCS, page), 'utf8').matchAll(/^```(\w*)\n(.*?)^```$/gms)].flatMap(
+      ([, language, text = '']) => (language === '' ? [{ page, text }] : []),
+    ),
+  );
 
 test('each file of options in the manual is taken', (t) => {
   const files = examples.filter(({ text }) => !text.startsWith('user '));
