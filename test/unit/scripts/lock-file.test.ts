@@ -21,7 +21,7 @@ test('whoever installs from a git URL gets no package that only tests need', (t)
   };
   const files = ['server', 'cluster'].flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' })
-      .filter((file) => file.endsWith('.ts'))
+      .filter((file) => /\.tsx?$/.test(file))
       .map((file) => join(folder, file)),
   );
   const sources = [...files, 'scripts/setup.mjs'].map((file) => readFileSync(file, 'utf8')).join('\n');
