@@ -8,11 +8,10 @@ import { ANSWERS_MEMORY_BYTES } from './collections/limits.js';
 import type { Coordination } from './coordination.js';
 import { GetOperation } from './copies/get.js';
 import { PutOperation } from './copies/put.js';
-import type { Asker, Seen } from './leading/asker.js';
+import { AskedChange, AskedCommands, type Asker, type Asking, type CommandsDone, type Seen } from './leading/asked.js';
 import { isNothingDone, lacksRoom } from './outcome.js';
 import { isAmongPrimaries, roleAt } from './placement.js';
 import { firstReachable, type Target } from './target.js';
-import { AskedChange, AskedCommands, type Asking, type CommandsDone } from './turns/asked.js';
 
 /** Long buffers that live shortly make V8 collect garbage all the time. */
 const ANSWERS_MEMORY = Buffer.allocUnsafeSlow(ANSWERS_MEMORY_BYTES);

@@ -15,13 +15,13 @@ import type { Remains } from './collections/remains.js';
 import type { HedgeQueue } from './copies/hedge.js';
 import type { WritesUnderWay } from './copies/writes-under-way.js';
 import type { Counters } from './counters.js';
+import type { KeyLines } from './leading/key-lines.js';
 import type { KnowsLeads } from './leading/leads.js';
+import type { RunsTurns } from './leading/runs-turns.js';
+import type { GathersUnread } from './leading/writes-unread.js';
 import type { Routes } from './routes.js';
 import type { RunsOperations } from './transaction/joint-operation.js';
 import type { GivesKeys } from './transaction/taken.js';
-import type { KeyLines } from './turns/key-lines.js';
-import type { RunsTurns } from './turns/runs-turns.js';
-import type { GathersUnread } from './turns/writes-unread.js';
 
 /** Remembers which nodes have missed writes of which keys, so that this node can bring them the objects later. */
 export interface HintKeeper {

@@ -37,8 +37,8 @@ import {
   PUT_STORED,
   PUT_STORED_WITH_MORE,
 } from './copies/put-status.js';
-import { type Asker, NOT_LEAD } from './leading/asker.js';
-import { incrementForAsker } from './turns/increment-for-asker.js';
+import { type Asker, NOT_LEAD } from './leading/asked.js';
+import { incrementForAsker } from './leading/increment-for-asker.js';
 
 /** Replies are copied when they are sent. */
 const REPLY_MEMORY = Buffer.allocUnsafeSlow(ANSWERS_MEMORY_BYTES);

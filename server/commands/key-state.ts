@@ -1,5 +1,5 @@
 /** Whether a key has changed since it was read. */
-import type { CommandDone } from '../../cluster/coordinator/asking/command-batch.js';
+import type { CommandDone } from '../../cluster/coordinator/changes/command.js';
 import type { Keys } from '../../cluster/coordinator/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';

@@ -1,6 +1,6 @@
 /** Rows of commands that are functions of one key: see `../collections/key-function.ts`. */
 
-import type { CommandDone } from '../../cluster/coordinator/asking/command-batch.js';
+import type { CommandDone } from '../../cluster/coordinator/changes/command.js';
 import { WRONG_TYPE } from '../../cluster/coordinator/changes/held.js';
 import type { Keys, LongRead } from '../../cluster/coordinator/keys.js';
 import type { Failure } from '../../cluster/failure.js';

@@ -1,4 +1,4 @@
-import type { CommandDone } from '../../cluster/coordinator/asking/command-batch.js';
+import type { CommandDone } from '../../cluster/coordinator/changes/command.js';
 import { TOO_MANY } from '../../cluster/coordinator/collections/large-collections.js';
 import type { Keys, LongRead } from '../../cluster/coordinator/keys.js';
 import type { Failure } from '../../cluster/failure.js';

@@ -1,8 +1,7 @@
 /** The keys of a command, and what it does to them. It is told what it would be told without this. */
 
-import type { CommandDone } from '../../cluster/coordinator/asking/command-batch.js';
 import type { Change } from '../../cluster/coordinator/changes/change.js';
-import { requestBytes } from '../../cluster/coordinator/changes/command.js';
+import { type CommandDone, requestBytes } from '../../cluster/coordinator/changes/command.js';
 import type { ReadDone } from '../../cluster/coordinator/copies/get.js';
 import type { WriteDone } from '../../cluster/coordinator/copies/put.js';
 import type { ClientPut, Keys, LongRead, ModifyDone, PutsDone, RunTurn } from '../../cluster/coordinator/keys.js';

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from 'ava';
+import { KeyLines } from '../../cluster/coordinator/leading/key-lines.js';
 import { TakenKeys } from '../../cluster/coordinator/transaction/taken-keys.js';
-import { KeyLines } from '../../cluster/coordinator/turns/key-lines.js';
 import { BUSY_MS } from './busy.js';
 import { SCENES, simulateTransfers, type TransfersOptions } from './transfers.js';
 

@@ -21,7 +21,7 @@ import { isCommand } from '../changes/command.js';
 import { coordinate, leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import type { Keys } from '../keys.js';
-import { NOT_LEAD } from '../leading/asker.js';
+import { NOT_LEAD } from '../leading/asked.js';
 import { HOPELESS_MS, LEAD_LOOK_MS, LEAD_MS_MAX } from '../leading/limits.js';
 import { forwardThrough } from '../leading/relay.js';
 import { RUNS_MAX } from '../limits.js';

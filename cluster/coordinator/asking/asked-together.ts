@@ -5,9 +5,9 @@
 import type { CommandRequest } from '../../ports/commands.js';
 import type { Timers } from '../../ports/timers.js';
 import type { Address } from '../../ring/address.js';
-import { requestBytes } from '../changes/command.js';
+import { type CommandDone, requestBytes } from '../changes/command.js';
 import { BATCHES_UNDER_WAY_MAX } from '../collections/limits.js';
-import { CommandBatch, type CommandDone } from './command-batch.js';
+import { CommandBatch } from './command-batch.js';
 
 /** Begins the names of reads. No name of an address has such a character. */
 const READ = '\u0100';

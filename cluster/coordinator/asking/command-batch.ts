@@ -2,12 +2,9 @@
 import type { Failure } from '../../failure.js';
 import type { CommandRequest } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
-import { commandChange } from '../changes/command.js';
+import { type CommandDone, commandChange } from '../changes/command.js';
 import type { Operate } from '../changes/operation.js';
 import { COMMANDS_A_TURN_MAX } from '../collections/limits.js';
-
-/** `answer` is good for the call. */
-export type CommandDone = (failure: Failure | undefined, answer: Buffer | undefined) => void;
 
 interface Part {
   readonly request: CommandRequest;

@@ -7,7 +7,7 @@ import type { ObjectBytes } from '../../version/codec.js';
 import { highestCounter, siblingsOffset, siblingValue } from '../../version/encoded.js';
 import { MalformedFields } from '../../wire/byte-fields.js';
 import type { Peer, ReplyHandler } from '../../wire/peer.js';
-import { isCounter } from '../changes/increment-at-once.js';
+import { isCounter } from '../changes/increment.js';
 import type { Coordination } from '../coordination.js';
 import { refusesTime } from '../copies/impossible-time.js';
 import { PutOperation } from '../copies/put.js';

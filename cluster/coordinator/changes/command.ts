@@ -6,6 +6,7 @@
  *   answer:     counter u64, above those of all that was written | count × (length u32 | answer)
  * ```
  */
+import type { Failure } from '../../failure.js';
 import type { CommandRequest, OpenWith } from '../../ports/commands.js';
 import { seenBy } from '../../version/collection-fold.js';
 import { isLive } from '../../version/object.js';
@@ -14,6 +15,9 @@ import { type Applying, type ChangeOutcome, changed, type Held, refused, unchang
 import { type Operate, type Operation, operate } from './operation.js';
 
 const CODE = 6;
+
+/** `answer` is good for the call. */
+export type CommandDone = (failure: Failure | undefined, answer: Buffer | undefined) => void;
 
 export function commandChange(requests: readonly CommandRequest[]): Operate {
   const all = requests.map(requestBytes);
@@ -49,7 +53,7 @@ export function decodeAnswers(bytes: Buffer): { readonly counter: number; readon
   return { counter: reader.u64(), answers: parts(reader) };
 }
 
-/** For transactions. Otherwise commands have their turn (`turns/turn.ts`), those of several clients together. */
+/** For transactions. Otherwise commands have their turn (`../leading/turn.ts`), those of several clients together. */
 export const COMMAND: Operation = {
   // Throws if they are malformed.
   bytesMax: (args) => parts(new FieldReader(args)).length * 0,

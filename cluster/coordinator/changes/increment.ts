@@ -1,11 +1,20 @@
 /** `INCR` and its like. Also changes of the expiry of a counter. */
 
+import { type ObjectBytes, SIBLING_HEADER_BYTES, siblingExpiryMs, siblingKind } from '../../version/codec.js';
 import { decodeCollection } from '../../version/collection.js';
 import { timedCollection } from '../../version/collection-expiry.js';
-import { type Counter, counterValue, encodeCounter, increment, TOTALS_MAX } from '../../version/counter.js';
+import {
+  type Counter,
+  counterValue,
+  encodeCounter,
+  epochCounterIn,
+  increment,
+  TOTALS_MAX,
+} from '../../version/counter.js';
+import { addToCounter } from '../../version/counter-add.js';
 import { countedOn, type FoldedSibling, startingAt } from '../../version/counter-fold.js';
 import { type Decimal, decimalText, isInt64, parseDecimal, parseInteger, unitsAt } from '../../version/decimal.js';
-import type { Written } from '../../version/encoded.js';
+import { siblingCount, siblingEnd, siblingsOffset, type Written } from '../../version/encoded.js';
 import { COLLECTION, COUNTER } from '../../version/kinds.js';
 import { isLive } from '../../version/object.js';
 import { MalformedFields } from '../../wire/byte-fields.js';
@@ -108,4 +117,24 @@ function isWithinBounds({ base, totals, scale }: Counter): boolean {
   const bound = unitsAt({ units: MAGNITUDE_MAX, scale: 0 }, scale);
   const isSmall = (units: bigint): boolean => units < bound && units > -bound;
   return isSmall(base) && [...totals.values()].every(({ added, taken }) => isSmall(added) && isSmall(taken));
+}
+
+/** Whether the object is a counter and nothing else. Without its epoch a counter can't be told from others. */
+export function isCounter(object: ObjectBytes, nowMs: number): boolean {
+  const at = siblingsOffset(object);
+  if (siblingCount(object) !== 1 || siblingKind(object, at) !== COUNTER) return false;
+  const expiryMs = siblingExpiryMs(object, at);
+  if (expiryMs !== 0 && expiryMs <= nowMs) return false;
+  return epochCounterIn(object, at + SIBLING_HEADER_BYTES) !== Number.POSITIVE_INFINITY;
+}
+
+/**
+ * Adds `by` to `local`, which `isCounter`, by the actor of these bytes. Undefined: `applyChange` has to work it out.
+ */
+export function incrementQuickly(local: ObjectBytes, by: number, actor: Buffer): ChangeOutcome | undefined {
+  const at = siblingsOffset(local);
+  const value = addToCounter(local, at + SIBLING_HEADER_BYTES, siblingEnd(local, at), actor, by);
+  if (value === undefined) return undefined;
+  const written = { tombstone: false, kind: COUNTER, expiryMs: siblingExpiryMs(local, at), value };
+  return changed(value.subarray(1, 1 + value[0]), [written]);
 }

@@ -23,7 +23,7 @@ import type { Coordination } from '../coordination.js';
 import { GetOperation } from '../copies/get.js';
 import { putTogether } from '../copies/put-together.js';
 import type { RowPut } from '../copies/row-put.js';
-import { AskedCommands } from '../turns/asked.js';
+import { AskedCommands } from '../leading/asked.js';
 import { DELETED, hiddenBy } from './element-rows.js';
 import {
   AHEAD_MS_MAX,

@@ -27,8 +27,8 @@ import type { Placement } from '../placement.js';
 import type { Routes } from '../routes.js';
 import { isReachable, type Target } from '../target.js';
 import { HELD_MS } from '../transaction/limits.js';
-import type { KeyLines, QueuedChange } from '../turns/key-lines.js';
 import { BACK, isEarlier, YOURS } from './earlier-versions.js';
+import type { KeyLines, QueuedChange } from './key-lines.js';
 import { encodeNote, encodeOwed, type LeadsMessage, readLeadsMessage } from './leads-message.js';
 import {
   COME_IN_MS,

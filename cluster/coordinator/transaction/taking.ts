@@ -14,8 +14,8 @@ import { OPENING_MS } from '../collections/limits.js';
 import type { Coordination } from '../coordination.js';
 import { GetOperation } from '../copies/get.js';
 import { GetsTogether } from '../copies/get-together.js';
+import type { QueuedChange } from '../leading/key-lines.js';
 import { isAmongPrimaries } from '../placement.js';
-import type { QueuedChange } from '../turns/key-lines.js';
 import { KEYS_READ_AT_ONCE } from './limits.js';
 import type { ChangedKey, TakeDone, Taken, TakenKey, WantedKey } from './taken.js';
 

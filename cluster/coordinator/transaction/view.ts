@@ -14,16 +14,15 @@ import { newestKind, objectLength, type Written } from '../../version/encoded.js
 import { COLLECTION, LARGE } from '../../version/kinds.js';
 import type { VersionVector } from '../../version/object.js';
 import type { KeysExpected } from '../../wire/messages.js';
-import type { CommandDone } from '../asking/command-batch.js';
 import { applyChange, type Change, heldIn } from '../changes/change.js';
-import { commandChange, decodeAnswers, keyHeld } from '../changes/command.js';
+import { type CommandDone, commandChange, decodeAnswers, keyHeld } from '../changes/command.js';
 import type { Applying } from '../changes/held.js';
 import type { Coordination } from '../coordination.js';
 import type { ReadDone } from '../copies/get.js';
 import type { WriteDone } from '../copies/put.js';
 import type { ClientPut, Keys, ModifyDone, PutsDone, RunTurn } from '../keys.js';
+import type { LentKey } from '../leading/runs-turns.js';
 import { isReachable } from '../target.js';
-import type { LentKey } from '../turns/runs-turns.js';
 import type { WantedKey } from './taken.js';
 import type { ViewedKey, ViewedKeys } from './viewed-keys.js';
 import { writeKey, writeOpened } from './write-key.js';

@@ -3,7 +3,7 @@ import type { Failure } from '../../failure.js';
 import type { OpenKey } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
-import type { LentKey } from '../turns/runs-turns.js';
+import type { LentKey } from '../leading/runs-turns.js';
 import type { Taken, TakenKey } from './taken.js';
 
 /** A key of a transaction, and what has become of it. */

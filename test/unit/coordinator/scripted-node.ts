@@ -9,12 +9,12 @@ import type { Coordination, HintKeeper } from '../../../cluster/coordinator/coor
 import { HedgeQueue } from '../../../cluster/coordinator/copies/hedge.js';
 import { WritesUnderWay } from '../../../cluster/coordinator/copies/writes-under-way.js';
 import { Counters } from '../../../cluster/coordinator/counters.js';
+import { KeyLines } from '../../../cluster/coordinator/leading/key-lines.js';
+import { Turns } from '../../../cluster/coordinator/leading/turns.js';
+import { UnreadTogether } from '../../../cluster/coordinator/leading/unread-together.js';
 import { Routes } from '../../../cluster/coordinator/routes.js';
 import { TakenKeys } from '../../../cluster/coordinator/transaction/taken-keys.js';
 import { Transactions } from '../../../cluster/coordinator/transaction/transactions.js';
-import { KeyLines } from '../../../cluster/coordinator/turns/key-lines.js';
-import { Turns } from '../../../cluster/coordinator/turns/turns.js';
-import { UnreadTogether } from '../../../cluster/coordinator/turns/unread-together.js';
 import type { Failure } from '../../../cluster/failure.js';
 import { type KeyspaceRow, Keyspaces } from '../../../cluster/keyspaces/keyspaces.js';
 import type { Member } from '../../../cluster/membership/membership.js';

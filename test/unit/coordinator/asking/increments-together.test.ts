@@ -7,7 +7,7 @@ import {
   type IncrementRow,
 } from '../../../../cluster/coordinator/asking/increment-rows.js';
 import type { Change } from '../../../../cluster/coordinator/changes/change.js';
-import { incrementForAsker } from '../../../../cluster/coordinator/turns/increment-for-asker.js';
+import { incrementForAsker } from '../../../../cluster/coordinator/leading/increment-for-asker.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import type { Slot } from '../../../../cluster/ring/slots.js';
 import { encodeObject, type ObjectBytes } from '../../../../cluster/version/codec.js';

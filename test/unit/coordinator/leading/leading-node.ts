@@ -1,4 +1,5 @@
 import { WritesUnderWay } from '../../../../cluster/coordinator/copies/writes-under-way.js';
+import { KeyLines, type QueuedChange } from '../../../../cluster/coordinator/leading/key-lines.js';
 import { type KnownMembers, Leads } from '../../../../cluster/coordinator/leading/leads.js';
 import {
   encodeNote,
@@ -10,7 +11,6 @@ import { Standings } from '../../../../cluster/coordinator/leading/standings.js'
 import type { Placement } from '../../../../cluster/coordinator/placement.js';
 import { Routes } from '../../../../cluster/coordinator/routes.js';
 import type { Target } from '../../../../cluster/coordinator/target.js';
-import { KeyLines, type QueuedChange } from '../../../../cluster/coordinator/turns/key-lines.js';
 import { Address } from '../../../../cluster/ring/address.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import type { Slot } from '../../../../cluster/ring/slots.js';

@@ -3,8 +3,8 @@ import { encodeReply } from '../../../../cluster/coordinator/asking/forwarded.js
 import type { Change } from '../../../../cluster/coordinator/changes/change.js';
 import { appendChange } from '../../../../cluster/coordinator/changes/string-operations.js';
 import { PUT_NOT_LED } from '../../../../cluster/coordinator/copies/put-status.js';
-import { AskedChange } from '../../../../cluster/coordinator/turns/asked.js';
-import { KeyLines } from '../../../../cluster/coordinator/turns/key-lines.js';
+import { AskedChange } from '../../../../cluster/coordinator/leading/asked.js';
+import { KeyLines } from '../../../../cluster/coordinator/leading/key-lines.js';
 import { decodeObject } from '../../../../cluster/version/codec.js';
 import { AS_LEAD } from '../../../../cluster/wire/limits.js';
 import { VERSION_MAX } from '../../../../cluster/wire/versions.js';

@@ -4,17 +4,21 @@
  */
 import type { KeyHeld, OpenKey } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
-import type { ObjectBytes } from '../../version/codec.js';
-import { encodeSeen } from '../../version/collection.js';
-import type { Written } from '../../version/encoded.js';
+import { readActor } from '../../version/actor.js';
+import { decodeObject, type ObjectBytes } from '../../version/codec.js';
+import { elementCount, encodeSeen } from '../../version/collection.js';
+import { epochOfFlush } from '../../version/counter.js';
+import { newestKind, type Written } from '../../version/encoded.js';
+import { COLLECTION } from '../../version/kinds.js';
 import type { Dot, VersionVector } from '../../version/object.js';
 import { applyAgain, applyChange, type Change, heldIn } from '../changes/change.js';
 import { keyHeld } from '../changes/command.js';
 import type { Applying, ChangeOutcome } from '../changes/held.js';
-import { incrementQuickly, isCounter } from '../changes/increment-at-once.js';
+import { incrementQuickly, isCounter } from '../changes/increment.js';
+import { SMALL_BYTES_MAX } from '../collections/limits.js';
+import type { HeadHeld } from '../collections/open-collections.js';
 import type { Coordination } from '../coordination.js';
 import { counterDatedBack, successorOf } from '../copies/successor.js';
-import { applyingAt } from './key-found.js';
 
 export class KeyView {
   /** What the key holds, with all that was made of it but for what is `written`. */
@@ -140,4 +144,43 @@ function asWritten({ newest, seen }: KeyHeld): Written {
   if (newest === undefined) return { tombstone: true, expiryMs: 0, value: encodeSeen(seen) };
   const { tombstone, kind, expiryMs, value } = newest;
   return { tombstone, ...(kind !== undefined && { kind }), expiryMs, value };
+}
+
+/** What the object of a key says, without what this node's own replica has of it. */
+export function headIn(node: Coordination, address: Address, object: ObjectBytes): HeadHeld {
+  const applying = applyingAt(node, address, null);
+  return headHeld(object, keyHeld(heldIn(object, applying), applying));
+}
+
+/** Copies what outlives the turn of the event loop. */
+export function headHeld(object: ObjectBytes, held: KeyHeld): HeadHeld {
+  const { newest } = held;
+  const { clock } = decodeObject(object);
+  return { ...held, ...(newest && { newest: { ...newest, value: Buffer.from(newest.value) } }), clock };
+}
+
+/** `local`: what the own replica holds of the key. */
+export function applyingAt(node: Coordination, address: Address, local: ObjectBytes | null): Applying {
+  const { world, keyspaces, replica, hybridClock, routes } = node;
+  return {
+    nowMs: world.clock.nowMs(),
+    newestDecides: keyspaces.ofRow(address).reconcile === 'newest',
+    actor: readActor(replica.mintingActor(local), 0),
+    absentEpoch: epochOfFlush(replica.flushedUpTo(address.db)),
+    mint: () => hybridClock.next(),
+    elementsSeen: () => replica.elements.clock(address),
+    place: Math.max(0, routes.placement(address.partition, keyspaces.ofRow(address).n).ownPlace),
+  };
+}
+
+/** Whether an object is a collection, and nothing else, that is too large for one value. */
+export function hasTooMany(node: Coordination, object: ObjectBytes): boolean {
+  if (newestKind(object) !== COLLECTION) return false;
+  const [newest, ...others] = decodeObject(object).siblings;
+  return newest !== undefined && others.length === 0 && isLarge(node, newest);
+}
+
+export function isLarge({ smallElementsMax }: Coordination, { kind, value }: Written): boolean {
+  if (kind !== COLLECTION) return false;
+  return value.length > SMALL_BYTES_MAX || elementCount(value) > smallElementsMax;
 }

@@ -20,7 +20,7 @@ import type { LongAnswers } from '../collections/long-answers.js';
 import type { HeadHeld } from '../collections/open-collections.js';
 import type { Coordination } from '../coordination.js';
 import { type Asked, AskedCommands } from './asked.js';
-import { hasTooMany, headIn } from './key-found.js';
+import { hasTooMany, headIn } from './key-view.js';
 import { type GivenKey, type KeyMinting, type LentKey, OPENING, type RunsTurns } from './runs-turns.js';
 import { Turn } from './turn.js';
 

@@ -1,13 +1,13 @@
 /** What somebody asks of one key: commands of the server, or a plain change. Its lead runs it on what the key holds (`turn.ts`). */
 import type { Failure } from '../../failure.js';
 import type { CommandRequest, OpenKey } from '../../ports/commands.js';
+import type { NodeId } from '../../ring/ring.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { Decimal } from '../../version/decimal.js';
 import { NEVER_US } from '../asking/forward-stamp.js';
 import type { Change } from '../changes/change.js';
 import type { ChangeOutcome } from '../changes/held.js';
 import { TOO_MANY_ACTORS } from '../copies/put-refusals.js';
-import type { Seen } from '../leading/asker.js';
 
 const PREVIOUS_UNKNOWN: Failure = {
   code: 'OutcomeUnknown',
@@ -148,4 +148,21 @@ export class AskedChange extends Asked {
     const previous = failure === undefined ? this.#outcome?.previous : undefined;
     this.done(failure, applied, previous, failure === undefined ? object : undefined, isLeft);
   }
+}
+
+/** Nothing was done: whoever has asked finds out who leads the key. */
+export const NOT_LEAD = { code: 'Overloaded', reason: 'another node leads the key' } as const satisfies Failure;
+
+/** Another node that has asked for an operation. */
+export interface Asker {
+  readonly id: NodeId;
+  /** When it has asked, at the earliest (monotonic). */
+  readonly askedUs: number;
+}
+
+/** What another primary held of a key when it asked for a change. */
+export interface Seen {
+  /** Entries of a clock. */
+  readonly clock: Buffer;
+  readonly askedUs: number;
 }

@@ -12,7 +12,7 @@ import { decodeCounter, encodeCounter, increment } from '../../version/counter.j
 import { newestKind, newestLiveSibling, type Written } from '../../version/encoded.js';
 import { COLLECTION, COUNTER } from '../../version/kinds.js';
 import { type Dot, newerDotFirst } from '../../version/object.js';
-import { isCounter } from '../changes/increment-at-once.js';
+import { isCounter } from '../changes/increment.js';
 import type { Coordination } from '../coordination.js';
 import { type Asked, AskedChange, AskedCommands } from './asked.js';
 

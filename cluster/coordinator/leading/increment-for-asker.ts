@@ -3,12 +3,12 @@ import type { KeyspaceRow } from '../../keyspaces/keyspaces.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import { highestCounter, includesClock } from '../../version/encoded.js';
 import { IncrementAnswers, IncrementReader } from '../asking/increment-rows.js';
-import { incrementQuickly, isCounter } from '../changes/increment-at-once.js';
+import { incrementQuickly, isCounter } from '../changes/increment.js';
 import type { Coordination } from '../coordination.js';
 import { isPlainReplacement } from '../copies/successor.js';
-import type { Asker } from '../leading/asker.js';
 import { isAmongPrimaries, type Placement } from '../placement.js';
 import { countReachable } from '../target.js';
+import type { Asker } from './asked.js';
 
 /**
  * Does the increments of an operation, each if the key is free and this node's copy includes what the asker has seen. That is one
