@@ -7,6 +7,7 @@ import { open, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { StoreError } from '../ports/store.js';
 import { syncHandle, syncPath } from './node-sync.js';
+import type { WritePace } from './write-pace.js';
 
 const NUMBER_DIGITS = 12;
 const LOT_BYTES = 64 * 1024;
@@ -75,6 +76,8 @@ export interface FileKind<F extends AppendedFile, L extends Lot<F>> {
   readonly extension: string;
   /** A file with so much in it is followed by another. */
   readonly fileBytes: number;
+  /** If given, the main thread writes short lots that need no sync, as long as the disk takes them quickly. */
+  readonly pace?: WritePace;
   makeLot(): L;
   makeFile(number: number, path: string, handle: number | undefined): F;
   /** The lot is the first one of a new file. */
@@ -202,7 +205,22 @@ export class AppendedFiles<F extends AppendedFile, L extends Lot<F>> {
     const file = this.#open;
     if (lot.length === 0) this.#written(lot, undefined, 0);
     else if (file === undefined || file.bytes >= this.#kind.fileBytes) this.#begin(lot);
-    else this.#put(file, lot, 0);
+    else if (!this.#putAtOnce(file, lot)) this.#put(file, lot, 0);
+  }
+
+  /** Returns false if the pool has to write the lot. */
+  #putAtOnce(file: F, lot: L): boolean {
+    const { pace } = this.#kind;
+    // A write may have to wait for a sync of its file.
+    if (pace === undefined || lot.sync || file.users > 0) return false;
+    const beganMs = performance.now();
+    if (!pace.allows(lot.length, beganMs)) return false;
+    const written = writeNow(file, lot);
+    pace.wrote(beganMs, performance.now());
+    // Whoever waits must not hear of it during his call.
+    if (written === lot.length) queueMicrotask(() => this.#appended(file, lot));
+    else this.#put(file, lot, written);
+    return true;
   }
 
   #begin(lot: L): void {
@@ -224,11 +242,15 @@ export class AppendedFiles<F extends AppendedFile, L extends Lot<F>> {
     fs.write(file.handle ?? -1, bytes, from, length - from, file.bytes + from, (error, written) => {
       if (error !== null) return this.#takeBack(file, lot, error);
       if (from + written < length) return this.#put(file, lot, from + written);
-      const at = file.bytes;
-      file.bytes += length;
-      this.#kind.wrote?.(file, lot);
-      this.#written(lot, file, at);
+      this.#appended(file, lot);
     });
+  }
+
+  #appended(file: F, lot: L): void {
+    const at = file.bytes;
+    file.bytes += lot.length;
+    this.#kind.wrote?.(file, lot);
+    this.#written(lot, file, at);
   }
 
   #written(lot: L, file: F | undefined, at: number): void {
@@ -301,6 +323,15 @@ export class AppendedFiles<F extends AppendedFile, L extends Lot<F>> {
 
   #pathOf(number: number): string {
     return join(this.#folder, `${String(number).padStart(NUMBER_DIGITS, '0')}${this.#kind.extension}`);
+  }
+}
+
+/** Returns how many bytes were written. After an error none: the pool tries again, and deals with a failure. */
+function writeNow(file: AppendedFile, { bytes, length }: Pick<Lot<unknown>, 'bytes' | 'length'>): number {
+  try {
+    return fs.writeSync(file.handle ?? -1, bytes, 0, length, file.bytes);
+  } catch {
+    return 0;
   }
 }
 

@@ -17,6 +17,7 @@ import type { Log } from '../ports/log.js';
 import { StoreError, type StoreRow } from '../ports/store.js';
 import { JOURNAL_KEY_BYTES, journalRowKey, journalRowNumber } from './layout.js';
 import { AppendedFile, AppendedFiles, Lot, reasonOf } from './node-appended-files.js';
+import { WritePace } from './write-pace.js';
 
 const CHECKED_BYTES = 4 + JOURNAL_KEY_BYTES;
 const HEADER_BYTES = CHECKED_BYTES + 4;
@@ -116,6 +117,7 @@ export class JournalFiles {
     const kind = {
       extension: EXTENSION,
       fileBytes: FILE_BYTES,
+      pace: new WritePace(),
       makeLot: () => new JournalLot(),
       makeFile: (number: number, path: string, handle: number | undefined) => new JournalFile(number, path, handle),
       begins: (lot: JournalLot) => this.#limitOld(lot.firstRow),
