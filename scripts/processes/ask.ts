@@ -28,7 +28,8 @@ export function ask(port: number, ...words: readonly string[]): Promise<unknown>
   });
 }
 
-function request(words: readonly string[]): string {
+/** A command as clients send it. */
+export function request(words: readonly string[]): string {
   return `*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join('')}`;
 }
 

@@ -1,7 +1,8 @@
 /**
- * Runs inside a node that is profiled, loaded by `node --import recorder.js?socket=PATH`: records CPU time and allocations when it is
+ * Runs inside a node that is profiled, loaded by `node --import recorder.js?socket=PATH`: records CPU time, allocations or calls when it is
  * told to, on a Unix socket at PATH. A question is one line, `start cpu`, `stop cpu FILE`, `start allocations`,
- * `stop allocations FILE` or `collect garbage`; the answer is `ok`, or what went wrong. FILE receives the recording, as Chrome's DevTools read it.
+ * `stop allocations FILE`, `start calls`, `stop calls FILE` or `collect garbage`; the answer is `ok`, or what went wrong.
+ * FILE receives the recording, as Chrome's DevTools read it.
  */
 import { writeFileSync } from 'node:fs';
 import { Session } from 'node:inspector';
@@ -43,6 +44,13 @@ const ORDERS: Readonly<Record<string, (path: string) => Promise<unknown>>> = {
       includeObjectsCollectedByMinorGC: true,
     }),
   'stop allocations': (path) => save('HeapProfiler.stopSampling', path),
+  'start calls': async () => {
+    await post('Profiler.enable');
+    await post('Profiler.startPreciseCoverage', { callCount: true, detailed: false });
+    // This sets the counts to 0.
+    await post('Profiler.takePreciseCoverage');
+  },
+  'stop calls': (path) => save('Profiler.takePreciseCoverage', path),
   'collect garbage': () => post('HeapProfiler.collectGarbage'),
 };
 

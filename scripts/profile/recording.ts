@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
 export const CPU_SAMPLE_US = 200;
-export type Recorded = 'cpu' | 'allocations';
+export type Recorded = 'cpu' | 'allocations' | 'calls';
 
 const RECORDER = fileURLToPath(new URL('./recorder.js', import.meta.url));
 /** A profile of a long run takes seconds to be written. */
