@@ -8,7 +8,7 @@ import type { OpenWith } from './ports/commands.js';
 import type { PeerAddress } from './ports/transport.js';
 import type { NodeId } from './ring/ring.js';
 import type { ActorId } from './version/actor.js';
-import { frameBytesMax } from './wire/limits.js';
+import { frameBytesMax, SILENT_MAX_MS } from './wire/limits.js';
 import type { WireOptions } from './wire/wire-options.js';
 
 /** What a node is told when it is opened. */
@@ -27,6 +27,8 @@ export interface NodeOptions {
   /** The longest value that clients may write, in bytes. */
   readonly valueBytesMax: number;
   readonly requestTimeoutMs: number;
+  /** For how long a peer may be silent. Not given: `SILENT_MAX_MS`, which is also the least. */
+  readonly peerTimeoutMs?: number;
   /** The highest version of the peer protocol to speak. */
   readonly protocolVersionMax: number;
   readonly clockDriftMaxMs: number;
@@ -74,6 +76,7 @@ export function wireOf(
     versionMax: options.protocolVersionMax,
     frameBytesMax: frameBytesMax(options.valueBytesMax),
     requestTimeoutMs: options.requestTimeoutMs,
+    peerTimeoutMs: options.peerTimeoutMs ?? SILENT_MAX_MS,
     tombstoneGraceMs: options.tombstoneGraceMs,
   };
 }

@@ -16,7 +16,8 @@ import { type Kind, nameOf, type Plan, readPlan } from './compare/plan.js';
 
 const MS_A_MINUTE = 60_000;
 /** A slow machine answers late, which is no difference; and all replicas answer all, so that it does not matter who is asked. */
-const NODE_ARGS = ['--n', '3', '--r', '3', '--w', '3', '--request-timeout-ms', '10000', '--login-delay-max-ms', '0'];
+const PATIENT = ['--request-timeout-ms', '10000', '--peer-timeout-ms', '8000'];
+const NODE_ARGS = ['--n', '3', '--r', '3', '--w', '3', ...PATIENT, '--login-delay-max-ms', '0'];
 
 interface Targets {
   readonly one: Comparison;

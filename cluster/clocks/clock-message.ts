@@ -7,13 +7,16 @@
  *   leaps:     count u8 | for each: from u64, to u64
  * ```
  *
- * The greetings of a handshake end with what the question says. So no node writes anything over a link before it knows the time.
+ * The greetings of a handshake tell what the question says. So no node writes anything over a link before it knows the time.
  *
  * Readers pass over what follows.
  */
 import { COUNTER_MAX, type HybridClock, LEAPS_MAX, type Leap } from '../version/hybrid-clock.js';
 import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
 import type { WireOptions } from '../wire/wire-options.js';
+
+const TIME_BYTES = 9;
+const LEAP_BYTES = 16;
 
 /** The time of a node's counters, and in which steps it has followed that of others. */
 export interface ToldTime {
@@ -52,6 +55,7 @@ export function tellingTime(clock: HybridClock, met: () => void): NonNullable<Wi
       const told = decodeTime(bytes);
       if (told !== undefined) clock.follow(told.us, told.leaps);
       met();
+      return bytes.subarray(told === undefined ? bytes.length : TIME_BYTES + told.leaps.length * LEAP_BYTES);
     },
   };
 }

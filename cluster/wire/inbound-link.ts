@@ -16,7 +16,7 @@ import { BatchedWriter } from './batched-writer.js';
 import { FRAME_HEADER_BYTES, FrameDecoder, type FrameHandler } from './frames.js';
 import { greetingNodeId, ListeningHandshake, NONCE_BYTES, type PeerIdentity } from './handshake.js';
 import {
-  ACCEPTED_SILENT_MAX_MS,
+  acceptedSilentMaxMs,
   HANDSHAKE_FRAME_BYTES_MAX,
   HANDSHAKE_TIME_LIMIT_MS,
   HELD_UP_MS,
@@ -56,7 +56,7 @@ import {
 } from './messages.js';
 import { expectRowKeys, RowGroupFields } from './row-group.js';
 import { VERSION_MIN } from './versions.js';
-import { partyOf, type WireOptions } from './wire-options.js';
+import { hearNews, partyOf, type WireOptions } from './wire-options.js';
 
 /** The reason for a link that was closed to make room. The other end may be a good node, and will dial again. */
 export const TOO_MANY_HANDSHAKES = 'too many handshakes at once';
@@ -109,8 +109,8 @@ export interface PeerRequests {
 export interface InboundOwner {
   /** Whether this stranger, the newest, may try a handshake. Another one may be closed for it. */
   admits(newest: InboundLink): boolean;
-  /** Whether this process has just been stopped for longer than a peer waits for an answer. */
-  stoodStill(nowUs: number): boolean;
+  /** Whether this process has just been stopped for longer than a peer waits for an answer, or `waitsMs` for any sign of life. */
+  stoodStill(nowUs: number, waitsMs: number): boolean;
   authenticated(link: InboundLink, identity: PeerIdentity): void;
   /** Called exactly once, and last. */
   closed(link: InboundLink, reason: string): void;
@@ -134,6 +134,8 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   private readonly getFields = new GetFields();
   private readonly partitionCount: number;
   private receivedUs: number;
+  /** For how long the peer waits for this node while it is silent. */
+  private waitsMs = SILENT_MAX_MS;
   private heardSinceReady = false;
   /** Until this time, arriving operations may be older than their sender waits. */
   private heldUpUntilUs = 0;
@@ -307,7 +309,8 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   check(nowUs: number): void {
     if (this.closeIfStoodStill(nowUs)) return;
     // During the handshake bytes are no sign of life: the time limit is for all of it.
-    const limitMs = this.identity === undefined ? HANDSHAKE_TIME_LIMIT_MS : ACCEPTED_SILENT_MAX_MS;
+    const limitMs =
+      this.identity === undefined ? HANDSHAKE_TIME_LIMIT_MS : acceptedSilentMaxMs(this.options.peerTimeoutMs);
     if (nowUs - this.receivedUs < limitMs * 1000) return;
     this.close('late', this.identity === undefined ? `no handshake within ${limitMs} ms` : `silent for ${limitMs} ms`);
   }
@@ -317,7 +320,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
    * operations elsewhere, so running them now could undo later writes.
    */
   private closeIfStoodStill(nowUs: number): boolean {
-    if (this.identity === undefined || !this.owner.stoodStill(nowUs)) return false;
+    if (this.identity === undefined || !this.owner.stoodStill(nowUs, this.waitsMs)) return false;
     this.close('late', 'this node stood still for longer than requests wait');
     return true;
   }
@@ -368,7 +371,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
       this.identity = step.identity;
       this.receivedUs = this.world.clock.monotonicUs();
       this.decoder.frameBytesMax = this.options.frameBytesMax;
-      this.options.news?.hear(step.news);
+      this.waitsMs = hearNews(this.options, step.news);
       this.owner.authenticated(this, step.identity);
     }
     return undefined;

@@ -56,10 +56,15 @@ export const PING_AFTER_MS = 500;
 const IDLE_LOOK_PERIOD_MAX_MS = 16_000;
 /** Times the cube of the number of links: how long a turn takes. */
 const IDLE_LOOK_PERIOD_FACTOR_MS = 0.016;
-/** A reply or PONG is due and nothing at all came for so long, not even an answer to a PING: the link is closed. */
+/**
+ * A reply or PONG is due and nothing at all came for so long, not even an answer to a PING: the link is closed. `peer-timeout-ms` may
+ * allow more and never less, so other rules can rely on this.
+ */
 export const SILENT_MAX_MS = 1_000;
-/** The dialling side pings, so an accepted link that brings nothing for so long has lost its other end. */
-export const ACCEPTED_SILENT_MAX_MS = 20_000;
+/** The most that it may allow: a link that is silent from its start must end before it counts as steady. */
+export const PEER_TIMEOUT_MS_MAX = 8_000;
+/** The dialling side pings, so an accepted link that brings nothing for so long has lost its other end. Grows with `peer-timeout-ms`. */
+const ACCEPTED_SILENT_MAX_MS = 20_000;
 /** What is first heard of a peer long after its handshake may be old: for so long no operation is taken from it. */
 export const HELD_UP_MS = 100;
 /** How often the listening side looks for late handshakes and silent links. */
@@ -110,6 +115,11 @@ export function idleLookPeriodMs(links: number): number {
   return Math.min(IDLE_LOOK_PERIOD_MAX_MS, links ** 3 * IDLE_LOOK_PERIOD_FACTOR_MS);
 }
 
+/** After which silence an accepted link is closed. */
+export function acceptedSilentMaxMs(peerTimeoutMs: number): number {
+  return ACCEPTED_SILENT_MAX_MS + peerTimeoutMs - SILENT_MAX_MS;
+}
+
 /** Bytes that one link may have waiting to leave; over this the other end does not read and the link is closed. */
 export function queuedBytesMax(longestFrameBytes: number): number {
   return Math.max(64 * 2 ** 20, 2 * longestFrameBytes);
@@ -123,6 +133,7 @@ assert(IDLE_LOOK_PERIOD_MAX_MS + PING_AFTER_MS + SILENT_MAX_MS < ACCEPTED_SILENT
 assert(HANDSHAKE_TIME_LIMIT_MS + RECONNECT_DELAY_MAX_MS + TICK_MAX_MS < NOTICE_MS);
 assert(RECONNECT_DELAY_MAX_MS + TRIAL_MS + TICK_MAX_MS < NOTICE_MS);
 assert(SILENT_MAX_MS <= TRIAL_MS && TRIAL_MS < STEADY_MS);
+assert(SILENT_MAX_MS <= PEER_TIMEOUT_MS_MAX && PING_AFTER_MS + PEER_TIMEOUT_MS_MAX + TRIAL_MS < STEADY_MS);
 assert(SWEEP_PERIOD_MS < HANDSHAKE_TIME_LIMIT_MS);
 assert(OUT_BYTES_INITIAL <= OUT_BYTES_USUAL && OUT_BYTES_USUAL <= OUT_BYTES_FLUSH && OUT_BYTES_FLUSH < OUT_BYTES_KEPT);
 assert(REPLY_BYTES_PAUSE < queuedBytesMax(frameBytesMax(0)));

@@ -13,13 +13,7 @@ import type { NodeId } from '../ring/ring.js';
 import { BatchedWriter } from './batched-writer.js';
 import { FrameDecoder, type FrameHandler } from './frames.js';
 import { DiallingHandshake, greetingNodeId, NONCE_BYTES, type PeerIdentity } from './handshake.js';
-import {
-  HANDSHAKE_FRAME_BYTES_MAX,
-  HANDSHAKE_TIME_LIMIT_MS,
-  PING_AFTER_MS,
-  queuedBytesMax,
-  SILENT_MAX_MS,
-} from './limits.js';
+import { HANDSHAKE_FRAME_BYTES_MAX, HANDSHAKE_TIME_LIMIT_MS, PING_AFTER_MS, queuedBytesMax } from './limits.js';
 import {
   appendClosing,
   appendWhole,
@@ -153,11 +147,12 @@ export class PeerConnection implements LinkEvents, FrameHandler {
       return;
     }
     this.awaitedSinceUs = Math.min(this.awaitedSinceUs, waitingSinceUs, this.pingSentUs);
-    const isSilent = nowUs - Math.max(this.receivedUs, this.awaitedSinceUs) >= SILENT_MAX_MS * 1000;
+    const { peerTimeoutMs } = this.options;
+    const isSilent = nowUs - Math.max(this.receivedUs, this.awaitedSinceUs) >= peerTimeoutMs * 1000;
     // A request may have to wait for others, and this node may have stood still since. Only a PING is answered at once.
-    const wasAsked = nowUs - this.pingSentUs >= (SILENT_MAX_MS - PING_AFTER_MS) * 1000;
+    const wasAsked = nowUs - this.pingSentUs >= (peerTimeoutMs - PING_AFTER_MS) * 1000;
     if (isSilent && wasAsked) {
-      this.close('late', `silent for ${SILENT_MAX_MS} ms`);
+      this.close('late', `silent for ${peerTimeoutMs} ms`);
     } else if (this.pingSentUs === NO_PING && nowUs - this.receivedUs >= PING_AFTER_MS * 1000) {
       this.pingId = (this.pingId + 1) >>> 0;
       this.pingSentUs = nowUs;

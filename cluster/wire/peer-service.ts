@@ -67,8 +67,8 @@ export class PeerService implements InboundOwner {
   }
 
   /** Called by links. */
-  stoodStill(nowUs: number): boolean {
-    const limitMs = Math.min(this.options.requestTimeoutMs, SILENT_MAX_MS) + SWEEP_PERIOD_MS;
+  stoodStill(nowUs: number, waitsMs: number): boolean {
+    const limitMs = Math.min(this.options.requestTimeoutMs, waitsMs) + SWEEP_PERIOD_MS;
     return this.sweep !== undefined && nowUs - this.sweptUs >= limitMs * 1000;
   }
 
@@ -114,7 +114,7 @@ export class PeerService implements InboundOwner {
   private sweepLinks(): void {
     const nowUs = this.world.clock.monotonicUs();
     this.sweeps += 1;
-    const isWhole = this.sweeps % SWEEPS_A_LOOK === 0 || this.stoodStill(nowUs);
+    const isWhole = this.sweeps % SWEEPS_A_LOOK === 0 || this.stoodStill(nowUs, SILENT_MAX_MS);
     for (const link of isWhole ? this.links : this.strangers) link.check(nowUs);
     this.sweptUs = nowUs;
   }

@@ -1,5 +1,6 @@
 import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
 import { PEER_PORT_OFFSET } from '../../cluster/membership/peer-text.js';
+import { SILENT_MAX_MS } from '../../cluster/wire/limits.js';
 import { ConfigError } from './config-lines.js';
 import { parseKeyspaces } from './keyspace-line.js';
 import type { OptionRow, OptionValues } from './options.js';
@@ -57,6 +58,7 @@ export function completeConfig(given: GivenValues): Config {
   checkPeers(options, first);
   checkSeeds(options);
   checkGrace(options);
+  checkPeerTimeout(options);
   checkTlsPort(options);
   return Object.freeze({
     ...options,
@@ -130,6 +132,14 @@ function checkGrace({ tombstoneGraceMs, hintWindowMs }: OptionValues): void {
   if (tombstoneGraceMs > hintWindowMs) return;
   throw new ConfigError(
     `option 'tombstone-grace-ms' must be more than 'hint-window-ms': ${tombstoneGraceMs} is not more than ${hintWindowMs}`,
+  );
+}
+
+/** A node that stood still for longer than requests wait closes its links, and would count as down all the same. */
+function checkPeerTimeout({ peerTimeoutMs, requestTimeoutMs }: OptionValues): void {
+  if (peerTimeoutMs <= Math.max(SILENT_MAX_MS, requestTimeoutMs)) return;
+  throw new ConfigError(
+    `option 'peer-timeout-ms' needs a 'request-timeout-ms' that is as long: ${requestTimeoutMs} is less than ${peerTimeoutMs}`,
   );
 }
 

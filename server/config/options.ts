@@ -1,6 +1,7 @@
 import { parsePeer, parseSeed } from '../../cluster/membership/peer-text.js';
 import { EVICTION_POLICIES } from '../../cluster/memory/eviction-policy.js';
 import { DB_COUNT } from '../../cluster/ring/address.js';
+import { PEER_TIMEOUT_MS_MAX, SILENT_MAX_MS } from '../../cluster/wire/limits.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { REDIS_VERSION } from '../commands/version.js';
 import { SLOW_ENTRIES_MAX } from '../observe/limits.js';
@@ -241,6 +242,12 @@ export const OPTION_ROWS = [
     'Highest version of the peer protocol to speak. A lower one keeps the way back to an older program open while you upgrade; remove it afterwards. Has no effect below what the cluster speaks.',
   ),
   row('request-timeout-ms', milliseconds(10, 600_000), 1000, 'How long a get or a put waits for replicas.'),
+  row(
+    'peer-timeout-ms',
+    milliseconds(SILENT_MAX_MS, PEER_TIMEOUT_MS_MAX),
+    SILENT_MAX_MS,
+    'A node that is silent for so long counts as down, as by `cluster-node-timeout` of Redis. Raise it on all nodes, with `request-timeout-ms`, where machines stand still at times. Changes of its keys then wait longer for a machine that is gone.',
+  ),
   row(
     'clock-drift-max-ms',
     milliseconds(100, 86_400_000),

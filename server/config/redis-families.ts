@@ -98,9 +98,10 @@ export const FAMILIES: readonly Family[] = [
       repl-diskless-load repl-diskless-sync repl-diskless-sync-delay repl-diskless-sync-max-replicas repl-ping-replica-period
       repl-timeout repl-mptcp=no repl-rdb-channel replica-full-sync-buffer-limit dual-channel-replication-enabled=no import-mode=no`,
   },
+  { why: '`peer-timeout-ms` says after which silence a node counts as down', options: 'cluster-node-timeout' },
   {
     why: 'each node belongs to a cluster, if only of itself, and the cluster manages itself',
-    options: `cluster-enabled=yes cluster-config-file cluster-config-save-behavior cluster-databases cluster-node-timeout
+    options: `cluster-enabled=yes cluster-config-file cluster-config-save-behavior cluster-databases
       cluster-migration-barrier cluster-allow-replica-migration cluster-replica-validity-factor cluster-replica-no-failover
       cluster-require-full-coverage cluster-allow-reads-when-down cluster-allow-pubsubshard-when-down
       cluster-link-sendbuf-limit cluster-preferred-endpoint-type cluster-announce-human-nodename= cluster-blacklist-ttl

@@ -46,6 +46,7 @@ export function settingsOfNode(config: Config): Omit<NodeOptions, 'membership' |
     keyspaces: config.keyspaces,
     valueBytesMax: config.valueMaxLen,
     requestTimeoutMs: config.requestTimeoutMs,
+    peerTimeoutMs: config.peerTimeoutMs,
     protocolVersionMax: config.protocolVersionMax,
     clockDriftMaxMs: config.clockDriftMaxMs,
     clockEntriesMax: config.clockEntriesMax,

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeProcess } from '../../scripts/processes/node-process.js';
 import { pause, waitUntil } from '../../scripts/processes/wait.js';
-import { TestCluster } from '../integration/processes.js';
+import { TestCluster, WATCHFUL } from '../integration/processes.js';
 import { Prng } from '../simulation/prng.js';
 import { Attackers, type AttackPlan } from './attackers.js';
 import { Guard, type GuardReport } from './guard.js';
@@ -84,7 +84,7 @@ const RSS_MAX = 1500 * MB;
 
 /** The nodes that a campaign attacks. */
 export function startTargets(): Promise<TestCluster> {
-  return TestCluster.start({ nodeCount: NODES, args: NODE_ARGS });
+  return TestCluster.start({ nodeCount: NODES, args: [...WATCHFUL, ...NODE_ARGS] });
 }
 
 /** Attacks until the time is over, then checks everything. Rejects only if the nodes do not start. */

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../scripts/processes/wait.js';
-import { READY_MS, TestCluster } from './processes.js';
+import { READY_MS, TestCluster, WATCHFUL } from './processes.js';
 
 const SEEN_MS = 180_000;
 const CLIENTS_A_NODE = 8;
@@ -10,7 +10,7 @@ const ROUNDS_AFTER = 100;
 
 for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
   test.serial(`clients of the other nodes see no error while one of three gets ${signal}`, async (t) => {
-    const cluster = await TestCluster.start();
+    const cluster = await TestCluster.start({ args: signal === 'SIGSTOP' ? WATCHFUL : [] });
     t.teardown(() => cluster.close());
     const load = new Load([cluster.node(1).port, cluster.node(2).port]);
     t.teardown(() => load.close());
@@ -42,7 +42,7 @@ test.serial('with W = 2 a SET is taken while any two of five nodes are up, with 
 });
 
 test.serial('an increment that a replica did not answer is in doubt, and was done once at most', async (t) => {
-  const cluster = await TestCluster.start({ args: ['--w', '3', '--sloppy', 'no'] });
+  const cluster = await TestCluster.start({ args: [...WATCHFUL, '--w', '3', '--sloppy', 'no'] });
   t.teardown(() => cluster.close());
   const client = new Redis(cluster.node(0).port);
   t.teardown(() => client.disconnect());

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { EXPERIMENTS } from '../../scripts/experiments/plan.js';
+import { PATIENT_ENVIRONMENT } from './processes.js';
 
 const PROGRAM = fileURLToPath(new URL('../../scripts/experiments.js', import.meta.url));
 
@@ -15,7 +16,8 @@ for (const name of EXPERIMENTS) {
     const out = mkdtempSync(join(tmpdir(), 'cartwheel-test-experiments-'));
     t.teardown(() => rmSync(out, { recursive: true, force: true }));
     const args = [PROGRAM, name, '--seconds', '0.5', '--rate', '60', '--out', out];
-    const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+    const env = { ...process.env, ...(name !== 'frozen' && PATIENT_ENVIRONMENT) };
+    const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', env });
     t.is(status, 0, stderr);
     t.deepEqual(readdirSync(out).sort(), [`${name}.svg`, `${name}.txt`]);
     const table = readFileSync(join(out, `${name}.txt`), 'utf8');

@@ -3,7 +3,7 @@ import test from 'ava';
 import { ask } from '../../scripts/processes/ask.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
 import { type LogLine, logLines } from './log-lines.js';
-import { TestCluster } from './processes.js';
+import { TestCluster, WATCHFUL } from './processes.js';
 import { redisCli } from './redis-cli.js';
 
 const NOTICED_MS = 120_000;
@@ -11,7 +11,7 @@ const NOTICED_MS = 120_000;
 let cluster: TestCluster;
 
 test.before(async () => {
-  cluster = await TestCluster.start();
+  cluster = await TestCluster.start({ args: WATCHFUL });
 });
 test.after.always(() => cluster?.close());
 
@@ -111,4 +111,22 @@ test.serial('a node that stands still is named by all commands that tell of node
     const reply = JSON.stringify(await redisCli(port, '-3', 'DYNAMO', 'SYNC', partition ?? ''));
     return reply.match(/"failed":0,"fault":null/g)?.length === 2 || reply;
   });
+});
+
+test.serial('with a longer peer-timeout-ms a node is given up later, and nodes may differ in it', async (t) => {
+  await cluster.restart(0, ['--peer-timeout-ms', '3000']);
+  await waitUntilSeen(2, 1, UP);
+  cluster.node(1).signal('SIGSTOP');
+  for (const [observer, ms] of [
+    [2, 1000],
+    [0, 3000],
+  ] as const) {
+    await waitUntil(`node ${observer} gives it up`, NOTICED_MS, () => {
+      const reason = changes(observer, 1).at(-1)?.reason;
+      return reason === `silent for ${ms} ms` || String(reason);
+    });
+  }
+  t.true(Number(changes(0, 1).at(-1)?.silentMs) >= 3000);
+  cluster.node(1).signal('SIGCONT');
+  for (const observer of [0, 2]) await waitUntilSeen(observer, 1, UP);
 });

@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
 import { ask } from '../../scripts/processes/ask.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
-import { READY_MS, runProgram, TestCluster } from './processes.js';
+import { READY_MS, runProgram, TestCluster, WATCHFUL } from './processes.js';
 
 const SWEPT_MS = 180_000;
 const NOTICED_MS = 60_000;
@@ -14,7 +14,7 @@ const LATER = Array.from({ length: 100 }, (_, index) => `later:${index}`);
 const OWN_READS = ['--n', '3', '--r', '1', '--w', '2'];
 
 test('a node that is killed during FLUSHALL, and one that stood still, show nothing of the old once they are back', async (t) => {
-  const cluster = await TestCluster.start({ nodeCount: 4, args: OWN_READS });
+  const cluster = await TestCluster.start({ nodeCount: 4, args: [...WATCHFUL, ...OWN_READS] });
   t.teardown(() => cluster.close());
   const [flusher, witness, frozen, victim] = [0, 1, 2, 3].map((index) => cluster.node(index));
   if (!flusher || !witness || !frozen || !victim) throw new Error('a node is missing');

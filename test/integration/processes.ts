@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PEER_TIMEOUT_MS_MAX, SILENT_MAX_MS } from '../../cluster/wire/limits.js';
 import { ask } from '../../scripts/processes/ask.js';
 import { joiningNode, localNode, localNodes, type NodePorts, startAll } from '../../scripts/processes/local-nodes.js';
 import { NodeProcess, type ProcessEnd } from '../../scripts/processes/node-process.js';
@@ -18,13 +19,20 @@ const LEFT_MS = 240_000;
 /** How long a node may take to stop in order. */
 export const STOP_MS = 60_000;
 const PROGRAM_MS = 300_000;
-/** Where many processes share a core a request may take long: that is no error. Who is silent is away after a second all the same. */
-export const PATIENT = ['--request-timeout-ms', '10000'];
+/** Where many processes share a core a request may take long, and a node may be silent for seconds: that is no error. */
+const PATIENCE = { 'request-timeout-ms': 10_000, 'peer-timeout-ms': PEER_TIMEOUT_MS_MAX };
+export const PATIENT = Object.entries(PATIENCE).flatMap(([name, ms]) => [`--${name}`, `${ms}`]);
+/** The same for nodes that another program starts. */
+export const PATIENT_ENVIRONMENT = Object.fromEntries(
+  Object.entries(PATIENCE).map(([name, ms]) => [`CARTWHEEL_${name.toUpperCase().replaceAll('-', '_')}`, `${ms}`]),
+);
+/** Who is silent is away after a second, as by default. For tests of frozen nodes, and for those which claim that no node is held up. */
+export const WATCHFUL = ['--peer-timeout-ms', `${SILENT_MAX_MS}`];
 
 export interface ClusterWishes {
   /** 3 when not named. */
   readonly nodeCount?: number;
-  /** Options for every node, e.g. `['--durability', 'buffer']`, behind a patient `--request-timeout-ms`. */
+  /** Options for every node, e.g. `['--durability', 'buffer']`, behind `PATIENT`. */
   readonly args?: readonly string[];
   /** Options of single nodes, which override those for every node. */
   readonly argsOf?: (index: number) => readonly string[];

@@ -7,6 +7,7 @@ import { removeFolder } from '../../scripts/processes/remove-folder.js';
 import { readWishes } from '../../scripts/profile/plan.js';
 import { ProfiledCluster } from '../../scripts/profile/profiled-cluster.js';
 import { type AllocationNode, allocationCosts, type CpuProfile, cpuCosts } from '../../scripts/profile/self-costs.js';
+import { PATIENT } from './processes.js';
 
 const REQUESTS = 5000;
 
@@ -15,7 +16,7 @@ test('a node is recorded while clients use it, and its time and memory have cost
   const wishes = readWishes(['--nodes', '1']);
   if (typeof wishes === 'string') throw new Error(wishes);
   // A request may take long where many processes share a core.
-  const nodeArgs = [...wishes.nodeArgs, '--request-timeout-ms', '10000'];
+  const nodeArgs = [...wishes.nodeArgs, ...PATIENT];
   const cluster = await ProfiledCluster.make(folder, { ...wishes, nodeArgs });
   t.teardown(() => {
     cluster.kill();

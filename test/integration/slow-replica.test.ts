@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { ask, connectedPeers, infoField } from '../../scripts/processes/ask.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
-import { READY_MS, TestCluster } from './processes.js';
+import { READY_MS, TestCluster, WATCHFUL } from './processes.js';
 
 const KEYS = 60;
 /** On a slow machine a round may last until the frozen node is found out as one that is gone: such a round shows nothing. */
@@ -49,7 +49,7 @@ async function whileFrozen(t: ExecutionContext, cluster: TestCluster, act: Act):
 
 async function start(t: ExecutionContext, nodeCount: number): Promise<TestCluster> {
   t.timeout(900_000);
-  const cluster = await TestCluster.start({ nodeCount, args: ['--n', '3', '--r', '2', '--w', '2'] });
+  const cluster = await TestCluster.start({ nodeCount, args: [...WATCHFUL, '--n', '3', '--r', '2', '--w', '2'] });
   t.teardown(() => cluster.close());
   return cluster;
 }

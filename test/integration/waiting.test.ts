@@ -2,7 +2,7 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../scripts/processes/wait.js';
-import { READY_MS, TestCluster } from './processes.js';
+import { READY_MS, TestCluster, WATCHFUL } from './processes.js';
 
 const SEEN_MS = 180_000;
 /** Enough that each node leads some of them. */
@@ -13,7 +13,7 @@ const ELEMENTS_AFTER = 200;
 
 for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
   test.serial(`no element is lost or given twice while one of three nodes gets ${signal}`, async (t) => {
-    const cluster = await TestCluster.start();
+    const cluster = await TestCluster.start({ args: signal === 'SIGSTOP' ? WATCHFUL : [] });
     const clients: Redis[] = [];
     t.teardown(() => {
       for (const client of clients) client.disconnect();

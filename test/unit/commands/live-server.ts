@@ -10,6 +10,7 @@ import { nodeRandom } from '../../../cluster/ports/node-random.js';
 import { NodeTimers } from '../../../cluster/ports/node-timers.js';
 import type { Store } from '../../../cluster/ports/store.js';
 import { MemoryStore } from '../../../cluster/storage/memory-store.js';
+import { PEER_TIMEOUT_MS_MAX } from '../../../cluster/wire/limits.js';
 import { nodeTransport } from '../../../cluster/wire/node-transport.js';
 import { freePorts } from '../../../scripts/processes/ports.js';
 import { pause } from '../../../scripts/processes/wait.js';
@@ -72,7 +73,8 @@ export class LiveServer {
     const starting = members.map((self) => {
       const membership = new StaticMembership(self, members, PARTITIONS);
       const { port, peerPort } = self;
-      const own = { port, peerPort, partitions: PARTITIONS, requestTimeoutMs: PATIENT_MS, ...given };
+      const patience = { requestTimeoutMs: PATIENT_MS, peerTimeoutMs: PEER_TIMEOUT_MS_MAX };
+      const own = { port, peerPort, partitions: PARTITIONS, ...patience, ...given };
       return LiveServer.start(own, membership, undefined, sizes);
     });
     const cluster = await Promise.all(starting);

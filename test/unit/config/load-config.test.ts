@@ -391,6 +391,17 @@ test('deletions must be remembered for longer than hints are kept', (t) => {
   t.is(load({ argv: ['--tombstone-grace-ms', '10001', '--hint-window-ms', '10000'] }).tombstoneGraceMs, 10_001);
 });
 
+test('peers may be silent for one to eight seconds, and requests must wait as long', (t) => {
+  const argvOf = (peerMs: number, requestMs: number) => ({
+    argv: ['--peer-timeout-ms', `${peerMs}`, '--request-timeout-ms', `${requestMs}`],
+  });
+  t.is(load({}).peerTimeoutMs, 1000);
+  t.is(load(argvOf(1000, 100)).peerTimeoutMs, 1000);
+  t.is(load(argvOf(8000, 8000)).peerTimeoutMs, 8000);
+  for (const peerMs of [999, 8001]) t.regex(messageOf(t, argvOf(peerMs, 10_000)), /peer-timeout-ms.*1000 to 8000/);
+  t.regex(messageOf(t, argvOf(5000, 1000)), /needs a 'request-timeout-ms' that is as long: 1000 is less than 5000/);
+});
+
 test('a node that joins needs seeds and a secret, and is no founder', (t) => {
   const seeds = ['--seeds', '10.0.0.1:17001,10.0.0.2:7002@17002'];
   t.regex(messageOf(t, { argv: seeds }), /cluster-secret.* at least 16 characters .* it has 0/);

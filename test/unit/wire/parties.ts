@@ -3,7 +3,7 @@
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import type { Party } from '../../../cluster/wire/handshake.js';
-import { frameBytesMax } from '../../../cluster/wire/limits.js';
+import { frameBytesMax, SILENT_MAX_MS } from '../../../cluster/wire/limits.js';
 import type { WireOptions } from '../../../cluster/wire/wire-options.js';
 
 export const DIALLER: Party = {
@@ -35,6 +35,7 @@ export function optionsOf(party: Party): WireOptions {
     versionMin: () => party.versionMin,
     versionMax: party.versionMax,
     requestTimeoutMs: 1000,
+    peerTimeoutMs: SILENT_MAX_MS,
     tombstoneGraceMs: 15_000,
     frameBytesMax: frameBytesMax(2 ** 20),
   };

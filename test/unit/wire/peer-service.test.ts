@@ -222,6 +222,16 @@ test('a link whose other end is lost is closed in time', async (t) => {
   t.regex(world.logText(), /silent for 20000 ms/);
 });
 
+test('where peers may be silent for longer, such a link is closed as much later', async (t) => {
+  const { world, service } = new Pair({}, {}, { peerTimeoutMs: 5_000 });
+  await service.listen(ADDRESS);
+  const { state } = member(world);
+  world.advance(23_000);
+  t.is(state.closed, '');
+  world.advance(3_000);
+  t.regex(world.logText(), /silent for 24000 ms/);
+});
+
 test('a process that stood still does not do what its peers have asked meanwhile, and given up', async (t) => {
   for (const [ms, done] of [
     [500, true],
