@@ -1,10 +1,11 @@
 /** What the interpreter finds of its host: the functions behind `redis.call` and its like. */
 import { createHash } from 'node:crypto';
+import { bytesOfText } from '../../cluster/short-bytes.js';
 import { REDIS_VERSION } from '../commands/version.js';
 import { doubleText } from '../resp/number-text.js';
 import functions from './functions.lua.js';
 import { LUA_LIBRARIES } from './lua-libraries.js';
-import { LUA_REGISTRY, type LuaMachine, TYPE } from './lua-machine.js';
+import { LUA_REGISTRY, type LuaMachine, STATUS, type State, TYPE } from './lua-machine.js';
 import { type LibraryFunction, noRun, type Run, type Stop } from './script-host.js';
 import { pushReply } from './values.js';
 
@@ -15,6 +16,8 @@ const NO_ARGUMENT = 'ERR Please specify at least one argument for this redis lib
 const WRONG_ARGUMENT = 'ERR Lua redis lib command arguments must be strings or integers';
 /** A command with more arguments and bytes of its reply takes long beside other instructions. */
 const LONG_CALL = 1_000;
+/** The interpreter counts a call as one instruction. So the host is asked whether the script has to end after so many calls too. */
+const WATCH_CALLS = 4;
 
 /** A function of a library, and where the registry of Lua has it. */
 export interface RegisteredFunction extends LibraryFunction {
@@ -27,9 +30,18 @@ export class HostFunctions {
   /** What the code of a library has registered. */
   registered: RegisteredFunction[] = [];
   readonly #lua: LuaMachine;
+  /** The coroutine of the script, and those of the `pcall`s that it is in. They may pause. Scripts know nothing of them. */
+  #threads: State[] = [];
+  #calls = 0;
 
   constructor(lua: LuaMachine) {
     this.#lua = lua;
+  }
+
+  /** What runs from now on. Without a coroutine it can't pause. */
+  begin(run: Run, thread?: State): void {
+    this.run = run;
+    this.#threads = thread === undefined ? [] : [thread];
   }
 
   /** Pushes the table that the prelude gets. */
@@ -45,13 +57,19 @@ export class HostFunctions {
       },
       log: () => this.#log(),
       look: () => {
-        this.watch();
+        this.#lua.watchNext();
         return 0;
       },
       takesLong: () => {
-        this.watch(true);
-        return 0;
+        const stop = this.run.stop ?? this.run.host.mustStop('before long work');
+        return stop === undefined || stop === 'pause' ? 0 : this.#end(stop);
       },
+      isHidden: () => {
+        api.lua_pushboolean(this.#lua.L, this.#isHidden ? 1 : 0);
+        return 1;
+      },
+      threadFor: () => this.#threadFor(),
+      hasPaused: () => this.#hasPaused(),
       setresp: () => this.#setResp(),
       register: () => this.#register(),
       sha1hex: () => {
@@ -87,9 +105,8 @@ export class HostFunctions {
     const args = this.#arguments(count);
     if (args === undefined) return this.#fail(WRONG_ARGUMENT, raises);
     const reply = this.run.host.call(args, this.run.resp);
-    if (!Buffer.isBuffer(reply)) return this.#end(reply);
-    // The interpreter counts this as one of the instructions after which it looks at the clock.
-    if (count + reply.length > LONG_CALL) this.watch();
+    if (!(reply instanceof Uint8Array)) return this.#end(reply);
+    if (++this.#calls % WATCH_CALLS === 0 || count + reply.length > LONG_CALL) this.#lua.watchNext();
     pushReply(this.#lua, reply);
     return raises && reply[0] === MINUS ? api.lua_error(L) : 1;
   }
@@ -100,11 +117,37 @@ export class HostFunctions {
     const args: Buffer[] = [];
     for (let at = 1; at <= count; at++) {
       const type = api.lua_type(L, at);
-      const argument = type === TYPE.number ? Buffer.from(doubleText(api.lua_tonumber(L, at))) : this.#lua.bytesAt(at);
+      const argument = type === TYPE.number ? bytesOfText(doubleText(api.lua_tonumber(L, at))) : this.#lua.bytesAt(at);
       if (argument === undefined) return undefined;
       args.push(argument);
     }
     return args;
+  }
+
+  /** Whether what runs is in none of the script's own coroutines. */
+  get #isHidden(): boolean {
+    return this.#threads.includes(this.#lua.L);
+  }
+
+  /** A coroutine in which `pcall` can run the argument, so that it can pause. Nothing where it could not. */
+  #threadFor(): number {
+    const { L, lua: api } = this.#lua;
+    if (!this.#isHidden || api.lua_type(L, 1) !== TYPE.function || api.lua_iscfunction(L, 1) !== 0) return 0;
+    const thread = api.lua_newthread(L);
+    api.lua_pushvalue(L, 1);
+    api.lua_xmove(L, thread, 1);
+    this.#threads.push(thread);
+    return 1;
+  }
+
+  /** Such a coroutine has come back. If it has paused, the one around it does so next. */
+  #hasPaused(): number {
+    const { L, lua: api } = this.#lua;
+    const hasPaused = api.lua_status(api.lua_tothread(L, 1)) === STATUS.paused;
+    if (hasPaused) this.#lua.watchNext();
+    else this.#threads.length = this.#threads.indexOf(L) + 1;
+    api.lua_pushboolean(L, hasPaused ? 1 : 0);
+    return 1;
   }
 
   #checkCommand(): number {
@@ -174,10 +217,12 @@ export class HostFunctions {
     return this.#lua.lua.lua_error(this.#lua.L);
   }
 
-  /** Ends the script if it has to end now. */
-  watch(mayTakeLong = false): void {
-    const stop = this.run.stop ?? this.run.host.mustStop(mayTakeLong);
-    if (stop !== undefined) this.#end(stop);
+  /** Ends the script if it has to end now. Returns whether it has to pause. */
+  watch(): boolean {
+    const { run } = this;
+    const stop = run.stop ?? run.host.mustStop(this.#lua.canYield && this.#isHidden ? 'can pause' : 'cannot pause');
+    if (stop !== undefined && stop !== 'pause') this.#end(stop);
+    return stop === 'pause';
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * Scripts that take long run in a thread of their own, so that their node goes on with other clients. They begin there
- * anew: in the main thread they have done nothing but to the view of their transaction.
+ * The scripts that take long, with their time limit. Those that can't pause run in a thread of their own, so that their node goes on with other
+ * clients. They begin there anew: in the main thread they have done nothing but to the view of their transaction.
  */
 import { availableParallelism } from 'node:os';
 import { MessageChannel, Worker } from 'node:worker_threads';
@@ -34,7 +34,7 @@ const THREADS_MAX = Math.max(4, availableParallelism());
 const SCRIPT_MS_MAX = 7_000;
 const TOO_LONG = 'ERR the script was ended after lua-time-limit. It has written nothing';
 
-/** What runs in a thread of its own. */
+/** A long script. */
 interface Running {
   /** Undefined: it is a script, and no function of a library. */
   readonly functionName: string | undefined;
@@ -61,25 +61,40 @@ export class LongScripts {
     return [...this.#running];
   }
 
-  /** Runs a script that `command` has asked for, for so long at most (0: as long as can be). `ended` is called once, later. */
+  /**
+   * A script that `command` has asked for may run for so long (0: as long as can be). `end` is called with an error if it has to end. Returns
+   * what to call when it is over, which tells how many ms it had left.
+   */
+  watch({ functionName }: Script, command: readonly Buffer[], msMax: number, end: Running['end']): () => number {
+    const running: Running = { functionName, command, startedMs: performance.now(), end };
+    const limitMs = msMax === 0 ? SCRIPT_MS_MAX : Math.min(msMax, SCRIPT_MS_MAX);
+    const limit = setTimeout(() => end(TOO_LONG), limitMs);
+    this.#running.add(running);
+    return () => {
+      this.#running.delete(running);
+      clearTimeout(limit);
+      return Math.max(1, running.startedMs + limitMs - performance.now());
+    };
+  }
+
+  /** Runs a script in a thread, with a limit as for `watch`. `ended` is called once, later. */
   run(long: LongScript, command: readonly Buffer[], host: ScriptHost, msMax: number, ended: Ended): void {
     let endThread: (() => void) | undefined;
+    let isOver = false;
     const finish = (end: ScriptEnd, reply: Buffer): void => {
-      if (!this.#running.delete(running)) return;
-      clearTimeout(limit);
+      if (isOver) return;
+      isOver = true;
+      release();
       this.#waiting.delete(begin);
       endThread?.();
       ended(end, reply);
     };
     const fail = (text: string): void => finish('stopped', Buffer.from(`-${text}\r\n`));
-    const { functionName } = long.script;
-    const running: Running = { functionName, command, startedMs: performance.now(), end: fail };
-    this.#running.add(running);
-    const limit = setTimeout(() => fail(TOO_LONG), msMax === 0 ? SCRIPT_MS_MAX : Math.min(msMax, SCRIPT_MS_MAX));
+    const release = this.watch(long.script, command, msMax, fail);
     const begin = (): void => {
       endThread = this.#begin(long, fail, (question, answer) => {
         if (question.kind === 'end') finish(question.end, Buffer.from(question.reply));
-        else if (this.#running.has(running)) answer(answerTo(question, host));
+        else if (!isOver) answer(answerTo(question, host));
       });
     };
     if (this.#threads < this.#threadsMax) begin();

@@ -5,6 +5,8 @@
  * Errors travel as in C: `lua_error` throws, and the nearest `pcall` in Lua catches. A function given to Lua may therefore
  * be left by an exception, which it must let through.
  */
+import { copyBytes, copyOf, writeText } from '../../cluster/short-bytes.js';
+import { readU16, readU32 } from '../../cluster/version/words.js';
 
 /** A Lua state: a pointer. */
 export type State = number;
@@ -18,7 +20,11 @@ export const TYPE = {
   number: 3,
   string: 4,
   table: 5,
+  function: 6,
 } as const;
+
+/** How a call or a coroutine has ended. There are further errors. */
+export const STATUS = { regular: 0, paused: 1, failed: 2 } as const;
 
 /** The functions of the module that are used here. Pointers and sizes are numbers. */
 interface LuaExports {
@@ -41,6 +47,13 @@ interface LuaExports {
   luaopen_debug(L: State): number;
   lua_pcall(L: State, args: number, results: number, handler: number): number;
   lua_call(L: State, args: number, results: number): void;
+  lua_newthread(L: State): State;
+  lua_tothread(L: State, index: number): State;
+  lua_resume(L: State, args: number): number;
+  lua_yield(L: State, results: number): number;
+  lua_status(L: State): number;
+  lua_xmove(from: State, to: State, count: number): void;
+  lua_iscfunction(L: State, index: number): number;
   lua_error(L: State): number;
   lua_gc(L: State, what: number, data: number): number;
   lua_sethook(L: State, hook: number, mask: number, count: number): void;
@@ -71,6 +84,11 @@ interface LuaExports {
 }
 
 const MASK_COUNT = 8;
+/** How often the hook is called. Each may work on a text of a megabyte. */
+const WATCH_INSTRUCTIONS = 1_000;
+/** Where a `lua_State` has `nCcalls` and `baseCcalls`, of 16 bits each. The API does not tell them. */
+const C_CALLS_AT = 52;
+const BASE_C_CALLS_AT = 54;
 const PAGE_BYTES = 65_536;
 const SCRATCH_BYTES = 4096;
 /** What system calls answer: no such function. */
@@ -95,7 +113,11 @@ export class LuaMachine {
   readonly lua: LuaExports;
   /** The state that runs: while a coroutine calls a function of the host, its own. */
   L: State;
-  #bytes: Buffer;
+  /** The memory of Lua. It is another buffer after it has grown. */
+  bytes: Buffer;
+  #hook = 0;
+  /** The functions of the module that `#invoke` has called, by their places in its table. */
+  readonly #invoked = new Map<number, (...args: number[]) => unknown>();
   /** Memory for short texts on their way in or out. */
   readonly #scratch: number;
   /** Memory for the last long text, until the next one comes. */
@@ -125,16 +147,15 @@ export class LuaMachine {
     };
     const instance = new WebAssembly.Instance(module, imports);
     this.lua = instance.exports as unknown as LuaExports;
-    this.#bytes = Buffer.from(this.lua.memory.buffer);
+    this.bytes = Buffer.from(this.lua.memory.buffer);
     this.lua.__wasm_call_ctors();
     this.#scratch = this.lua.malloc(SCRATCH_BYTES);
     this.L = this.lua.luaL_newstate();
   }
 
-  /** The memory of Lua. It is another buffer after it has grown. */
-  get bytes(): Buffer {
-    if (this.#bytes.length !== this.lua.memory.buffer.byteLength) this.#bytes = Buffer.from(this.lua.memory.buffer);
-    return this.#bytes;
+  /** Whether no function of C and no metamethod is between what runs and the beginning of its coroutine. */
+  get canYield(): boolean {
+    return readU16(this.bytes, this.L + C_CALLS_AT) <= readU16(this.bytes, this.L + BASE_C_CALLS_AT);
   }
 
   /** Makes a function known to Lua: a pointer for `lua_pushcclosure`. */
@@ -142,15 +163,22 @@ export class LuaMachine {
     return this.#inTable(wrapped(FUNCTION, (L = this.L) => this.#within(L, run)));
   }
 
-  /** Calls `hook` after each `count` instructions. */
-  watch(hook: () => void, count: number): void {
-    const pointer = this.#inTable(
+  /** Calls `hook` now and then, between two instructions. If it returns true, which needs `canYield`, the coroutine yields nothing. */
+  watch(hook: () => boolean): void {
+    const { lua } = this;
+    this.#hook = this.#inTable(
       wrapped(HOOK, (L = this.L) => {
-        this.#within(L, hook);
+        lua.lua_sethook(L, this.#hook, MASK_COUNT, WATCH_INSTRUCTIONS);
+        if (this.#within(L, hook)) lua.lua_yield(L, 0);
         return undefined;
       }),
     );
-    this.lua.lua_sethook(this.L, pointer, MASK_COUNT, count);
+    lua.lua_sethook(this.L, this.#hook, MASK_COUNT, WATCH_INSTRUCTIONS);
+  }
+
+  /** The hook is called before the next instruction. */
+  watchNext(): void {
+    if (this.#hook !== 0) this.lua.lua_sethook(this.L, this.#hook, MASK_COUNT, 1);
   }
 
   /** Compiles a text and pushes its function. Returns false after it has pushed the error. */
@@ -164,25 +192,22 @@ export class LuaMachine {
     return status === 0;
   }
 
-  pushBytes(value: Uint8Array): void {
-    const at = this.#room(value.length);
-    this.bytes.set(value, at);
-    this.lua.lua_pushlstring(this.L, at, value.length);
+  pushBytes(value: Uint8Array, start = 0, end = value.length): void {
+    const at = this.#room(end - start);
+    copyBytes(value, start, end, this.bytes, at);
+    this.lua.lua_pushlstring(this.L, at, end - start);
   }
 
   pushText(text: string): void {
     const at = this.#room(text.length);
-    this.bytes.write(text, at, 'latin1');
+    writeText(text, this.bytes, at);
     this.lua.lua_pushlstring(this.L, at, text.length);
   }
 
   /** A copy of the string or number at `index`. Undefined if it is neither. */
   bytesAt(index: number): Buffer | undefined {
-    const type = this.lua.lua_type(this.L, index);
-    if (type !== TYPE.string && type !== TYPE.number) return undefined;
     const start = this.lua.lua_tolstring(this.L, index, this.#scratch);
-    const length = this.bytes.readUInt32LE(this.#scratch);
-    return Buffer.from(this.bytes.subarray(start, start + length));
+    return start === 0 ? undefined : copyOf(this.bytes, start, start + readU32(this.bytes, this.#scratch));
   }
 
   textAt(index: number): string | undefined {
@@ -226,8 +251,10 @@ export class LuaMachine {
   #invoke(index: number, a: number, b: number): undefined {
     const { lua } = this;
     const stack = lua.stackSave();
+    const run = this.#invoked.get(index) ?? lua.__indirect_function_table.get(index);
+    this.#invoked.set(index, run);
     try {
-      lua.__indirect_function_table.get(index)(a, b);
+      run(a, b);
     } catch (error) {
       lua.stackRestore(stack);
       if (typeof error !== 'number') throw error;
@@ -241,6 +268,7 @@ export class LuaMachine {
     if (wanted > bytesMax) return false;
     try {
       memory.grow(Math.ceil(missing / PAGE_BYTES));
+      this.bytes = Buffer.from(memory.buffer);
       return true;
     } catch {
       return false;

@@ -5,8 +5,9 @@
 --   libraries, null                                     by name, the text of cjson and its like; the value of `cjson.null`
 --   isStopping                                          tells whether the host has ended the script
 --   look                                                lets the host look whether the script has to end
+--   threadFor, hasPaused, isHidden                      for the coroutines in which a script and its `pcall`s run, so that it can pause
 --   takesLong                                           is told that what comes next may take long
--- It returns the environment of scripts, a function that sets KEYS and ARGV, what runs the codes of libraries, and the handler of errors.
+-- It returns the environment of scripts, a function that sets KEYS and ARGV, what runs the codes of libraries, and what adds their place to errors.
 local host = ...
 local error, type, pairs, ipairs, next, select, unpack = error, type, pairs, ipairs, next, select, unpack
 local setmetatable, getmetatable, rawget, rawset = setmetatable, getmetatable, rawget, rawset
@@ -14,7 +15,8 @@ local tonumber, tostring = tonumber, tostring
 local pcall, xpcall, loadstring, load = pcall, xpcall, loadstring, load
 local getinfo, setfenv = debug.getinfo, setfenv
 local wrap, create, resume = coroutine.wrap, coroutine.create, coroutine.resume
-local isStopping = host.isStopping
+local running, yield = coroutine.running, coroutine.yield
+local isStopping, threadFor, hasPaused, isHidden = host.isStopping, host.threadFor, host.hasPaused, host.isHidden
 
 -- Protected tables are empty ones in front of the real ones, by which `pairs` and its like find these.
 local behind = setmetatable({}, { __mode = 'k' })
@@ -74,8 +76,16 @@ local function caught(isFine, fault, ...)
   return isFine, fault, ...
 end
 
+local function toEnd(thread, ...)
+  if hasPaused(thread) then return toEnd(thread, resume(thread)) end
+  return ...
+end
+
+-- Nothing can pause in Lua's own `pcall`. A coroutine catches errors too.
 function globals.pcall(...)
-  return caught(passOn(pcall(...)))
+  local thread = threadFor((...))
+  if not thread then return caught(passOn(pcall(...))) end
+  return caught(passOn(toEnd(thread, resume(thread, select(2, ...)))))
 end
 
 function globals.xpcall(run, handler)
@@ -85,10 +95,13 @@ end
 globals.coroutine = protected({
   create = create,
   resume = function(...) return passOn(resume(...)) end,
-  running = coroutine.running,
+  running = function() return not isHidden() and running() or nil end,
   status = coroutine.status,
   wrap = wrap,
-  yield = coroutine.yield,
+  yield = function(...)
+    if isHidden() then error('attempt to yield across metamethod/C-call boundary', 0) end
+    return yield(...)
+  end,
 })
 
 local redis = {
@@ -245,15 +258,14 @@ end
 local isLibrary = {}
 for name in pairs(host.libraries) do isLibrary['@' .. name] = true end
 
-local function onError(fault)
-  if isStopping() then return nil end
-  local level = 2
+local function onError(fault, thread)
+  local level = 0
   local isOfLibrary = false
-  local info = getinfo(level, 'Sl')
+  local info = getinfo(thread, level, 'Sl')
   while info and (info.what == 'C' or info.what == 'tail' or info.source == '@prelude' or isLibrary[info.source]) do
     isOfLibrary = isOfLibrary or isLibrary[info.source]
     level = level + 1
-    info = getinfo(level, 'Sl')
+    info = getinfo(thread, level, 'Sl')
   end
   if type(fault) ~= 'table' then
     local text, isOfPrelude = gsub(tostring(fault), '^prelude:%d+: ', '')

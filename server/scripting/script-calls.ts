@@ -1,5 +1,6 @@
 /** What a script asks for by `redis.call`: the same handlers as for clients, on the keys of the script's transaction. */
 import type { Keys } from '../../cluster/coordinator/keys.js';
+import { binaryText } from '../../cluster/short-bytes.js';
 import { denialOf } from '../acl/permission.js';
 import type { Command } from '../catalogue/command-table.js';
 import { answersAtOnce } from '../catalogue/described-command.js';
@@ -10,7 +11,8 @@ import { ReplySlot } from '../net/reply-line.js';
 import type { Outgoing } from '../net/transaction.js';
 import type { ReplyBuffer } from '../resp/reply-buffer.js';
 import type { Server } from '../server.js';
-import type { ScriptHost, Stop } from './script-host.js';
+import type { Pace } from './pace.js';
+import type { Look, ScriptHost, Stop } from './script-host.js';
 import type { ScriptRecord } from './script-record.js';
 
 /** What handlers say whose number of arguments depends on the others, and what a script is told instead. */
@@ -25,13 +27,7 @@ const REFUSALS = {
 /** What is sent by them reaches others, as what is written does. */
 const PUBLISHING: readonly string[] = ['publish', 'spublish'];
 const LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
-/** A script holds up all clients of its node. One that needs the processor for longer goes on in a thread of its own. */
-const SHORT_US_MAX = 20_000;
-/** To ask for the processor time takes as long as a few commands: most scripts are over before it matters. */
-const UNCOUNTED_US = 4_000;
-/** What a call from there costs the main thread beside the command itself. So a script with many calls may take longer here, up to a limit. */
-const DISTANT_CALL_US = 40;
-const SHORT_WITH_CALLS_US_MAX = 50_000;
+const ERROR = 45; // -
 
 /** What a script may do beside what its user may. */
 export interface ScriptRights {
@@ -45,32 +41,40 @@ export interface ScriptRights {
   readonly record: ScriptRecord;
 }
 
+/** What a command's row means for scripts. */
+interface Traits {
+  readonly isAllowed: boolean;
+  readonly writes: boolean;
+  readonly publishes: boolean;
+  readonly needsMemory: boolean;
+}
+
+const TRAITS = new WeakMap<Command, Traits>();
+
 export class ScriptCalls implements ScriptHost {
   readonly #server: Server;
   readonly #connection: ClientConnection;
   readonly #keys: Keys;
   readonly #rights: ScriptRights;
-  #out: ReplyBuffer;
-  readonly #startedUs: number;
-  /** Processor time of this process when the script had run for `UNCOUNTED_US`. */
-  #used: NodeJS.CpuUsage | undefined;
-  #calls = 0;
+  readonly #pace: Pace;
+  /** For one command after the other. */
+  #slot: ReplySlot;
   /** The database that the script has selected. */
   #selected: number;
   #hasWritten = false;
 
-  constructor(server: Server, connection: ClientConnection, keys: Keys, rights: ScriptRights) {
+  constructor(server: Server, connection: ClientConnection, keys: Keys, rights: ScriptRights, pace: Pace) {
     this.#server = server;
     this.#connection = connection;
     this.#keys = keys;
     this.#rights = rights;
-    this.#out = connection.replies.newBuffer();
-    this.#startedUs = server.clock.monotonicUs();
+    this.#pace = pace;
+    this.#slot = slotFor(connection.replies.newBuffer());
     this.#selected = connection.selected;
   }
 
   call(args: Buffer[], resp: 2 | 3): Buffer | Stop {
-    this.#calls++;
+    this.#pace.calls++;
     const command = this.#find(args);
     const refusal =
       command === undefined ? 'ERR Unknown Redis command called from script' : this.#refusal(command, args);
@@ -78,22 +82,18 @@ export class ScriptCalls implements ScriptHost {
       this.#rights.record.rejected(command, refusal ?? '');
       return Buffer.from(`-${refusal}\r\n`, 'latin1');
     }
-    this.#hasWritten ||= command.row.flags.includes('write');
+    this.#hasWritten ||= this.#traits(command, args).writes;
     const connection = this.#connection;
-    const out = this.#out;
+    const slot = this.#slot;
+    const { out } = slot;
     out.resp = resp;
-    const slot = new ReplySlot({
-      out,
-      isNext: () => true,
-      newBuffer: () => out,
-      complete: () => undefined,
-    });
+    slot.isComplete = false;
     const { session, selected, outbox } = connection;
     // Keys that the script does not name are read after this.
     if (connection.tracker !== undefined) this.#server.tracking.reads(connection, connection.tracker, args);
     connection.session = this.#keys;
     connection.outbox = this.#rights.outbox;
-    if (args[1] !== undefined) this.#rights.uses(args[1].toString('latin1'));
+    if (args[1] !== undefined) this.#rights.uses(binaryText(args[1]));
     connection.selected = this.#selected;
     if (this.#server.events.areOn) connection.session = this.#server.events.watched(connection, command);
     (command.row.run as Handler)({ server: this.#server, connection, args, slot });
@@ -108,14 +108,15 @@ export class ScriptCalls implements ScriptHost {
     }
     if (!slot.isComplete) {
       // What it still writes is for nobody.
-      this.#out = connection.replies.newBuffer();
+      this.#slot = slotFor(connection.replies.newBuffer());
       this.#server.log.error({ command: command.fullName }, 'a command did not answer a script at once');
       this.#rights.record.rejected(command, NOT_ALLOWED);
       return Buffer.from(`-${NOT_ALLOWED}\r\n`);
     }
     const reply = out.takeAll();
     this.#rights.record.ran(command, args, db, reply);
-    return reply.toString('latin1', 0, WRONG_ARITY.length) === WRONG_ARITY ? Buffer.from(`-${WRONG_COUNT}\r\n`) : reply;
+    const isWrongCount = reply[0] === ERROR && reply.toString('latin1', 0, WRONG_ARITY.length) === WRONG_ARITY;
+    return isWrongCount ? Buffer.from(`-${WRONG_COUNT}\r\n`) : reply;
   }
 
   mayRun(args: readonly Buffer[]): boolean | undefined {
@@ -128,16 +129,23 @@ export class ScriptCalls implements ScriptHost {
     this.#server.log[LEVELS[level] ?? 'info']({ script: true }, text);
   }
 
-  mustStop(mayTakeLong: boolean): Stop | undefined {
-    if (mayTakeLong) return 'long';
-    const tookUs = this.#server.clock.monotonicUs() - this.#startedUs;
-    if (tookUs < UNCOUNTED_US) return undefined;
-    this.#used ??= process.cpuUsage();
-    if (tookUs < SHORT_US_MAX) return undefined;
-    // On a busy machine most of that time may have gone to others.
-    const { user, system } = process.cpuUsage(this.#used);
-    const usMax = Math.min(SHORT_US_MAX + this.#calls * DISTANT_CALL_US, SHORT_WITH_CALLS_US_MAX);
-    return user + system < usMax ? undefined : 'long';
+  mustStop(look: Look): Stop | 'pause' | undefined {
+    return this.#pace.next(look);
+  }
+
+  #traits(command: Command, args: readonly Buffer[]): Traits {
+    const known = TRAITS.get(command);
+    if (known !== undefined) return known;
+    const { flags, name } = command.row;
+    const container = this.#server.commands.find(args[0]);
+    const traits = {
+      isAllowed: [command, container].some((each) => each && answersAtOnce(each.row)),
+      writes: flags.includes('write'),
+      publishes: PUBLISHING.includes(name),
+      needsMemory: flags.includes('denyoom'),
+    };
+    TRAITS.set(command, traits);
+    return traits;
   }
 
   #find(args: readonly Buffer[]): Command | undefined {
@@ -148,15 +156,14 @@ export class ScriptCalls implements ScriptHost {
   }
 
   #refusal(command: Command, args: readonly Buffer[]): string | undefined {
-    const { flags } = command.row;
     if (!command.takes(args.length)) return WRONG_COUNT;
-    const container = this.#server.commands.find(args[0] as Buffer);
-    if (![command, container].some((each) => each && answersAtOnce(each.row))) return NOT_ALLOWED;
-    if (this.#rights.isReadonly && (flags.includes('write') || PUBLISHING.includes(command.row.name)))
+    const { isAllowed, writes, publishes, needsMemory } = this.#traits(command, args);
+    if (!isAllowed) return NOT_ALLOWED;
+    if (this.#rights.isReadonly && (writes || publishes))
       return 'ERR Write commands are not allowed from read-only scripts.';
-    if (this.#connection.follows !== this.#server.following.id && flags.includes('write')) return READ_ONLY;
+    if (writes && this.#connection.follows !== this.#server.following.id) return READ_ONLY;
     // As in Redis, a script that has written something goes on.
-    const mayLackMemory = flags.includes('denyoom') && !this.#hasWritten && !this.#rights.writesAnyway;
+    const mayLackMemory = needsMemory && !this.#hasWritten && !this.#rights.writesAnyway;
     if (mayLackMemory && this.#server.node.evictor.isOutOfMemory) {
       return "OOM command not allowed when used memory > 'maxmemory'.";
     }
@@ -166,4 +173,8 @@ export class ScriptCalls implements ScriptHost {
     if (denial === undefined) return undefined;
     return REFUSALS[denial.kind];
   }
+}
+
+function slotFor(out: ReplyBuffer): ReplySlot {
+  return new ReplySlot({ out, isNext: () => true, newBuffer: () => out, complete: () => undefined });
 }

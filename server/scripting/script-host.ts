@@ -8,6 +8,11 @@ export interface Script {
   readonly functionName?: string;
 }
 
+/** A text that no other script or function has. */
+export function nameOf({ sha, functionName }: Script): string {
+  return functionName === undefined ? sha : `${sha} ${functionName}`;
+}
+
 /** What a library says of one of its functions. */
 export interface LibraryFunction {
   readonly name: string;
@@ -22,9 +27,12 @@ export interface ScriptHost {
   /** Whether the user may run the command. Undefined: there is no such command. */
   mayRun(args: readonly Buffer[]): boolean | undefined;
   log(level: number, text: string): void;
-  /** Is asked now and then. `mayTakeLong`: what comes next can't be ended. */
-  mustStop(mayTakeLong: boolean): Stop | undefined;
+  /** Is asked now and then. `pause` is only for a script that can: it goes on later. */
+  mustStop(look: Look): Stop | 'pause' | undefined;
 }
+
+/** Where a script is. It can't pause in what a function of C has called. `before long work`: what comes next can't be ended. */
+export type Look = 'can pause' | 'cannot pause' | 'before long work';
 
 /** `again`: the script needs more keys. `long`: it takes too long for this thread. It has to begin anew for both. */
 export type Stop = 'again' | 'long' | { readonly error: string };
@@ -54,7 +62,7 @@ export function noRun(): Run {
 /** The code of a library runs. It may only write to the log. */
 export function loadingRun(log: ScriptHost['log']): Run {
   let looks = 0;
-  const mustStop = (mayTakeLong: boolean): Stop | undefined =>
-    mayTakeLong || ++looks > LOOKS_MAX ? { error: 'ERR FUNCTION LOAD timeout' } : undefined;
+  const mustStop = (look: Look): Stop | undefined =>
+    look === 'before long work' || ++looks > LOOKS_MAX ? { error: 'ERR FUNCTION LOAD timeout' } : undefined;
   return { host: { ...NOBODY, log, mustStop }, resp: 2, stop: undefined };
 }

@@ -1,18 +1,24 @@
 import type { ReplyBuffer } from '../resp/reply-buffer.js';
 import { HostFunctions, type RegisteredFunction } from './host-functions.js';
 import longFormat from './lua/format.lua.js';
-import { LUA_GLOBALS, LUA_REGISTRY, type LuaMachine, TYPE } from './lua-machine.js';
+import { LUA_GLOBALS, LUA_REGISTRY, type LuaMachine, STATUS, type State, TYPE } from './lua-machine.js';
 import prelude from './prelude.lua.js';
-import { type LibraryFunction, loadingRun, noRun, type Run, type Script, type ScriptHost } from './script-host.js';
+import {
+  type LibraryFunction,
+  loadingRun,
+  nameOf,
+  noRun,
+  type Run,
+  type Script,
+  type ScriptHost,
+} from './script-host.js';
 import { writeValue } from './values.js';
 
-/** A machine that has needed more than this is replaced: its memory never shrinks. */
-const MEMORY_BYTES_KEPT = 64 * 1024 * 1024;
-/** How often it is checked whether a script has to end. Each may work on a text of a megabyte. */
-const WATCH_INSTRUCTIONS = 1_000;
 /** Most compiled scripts and functions. Beyond that all are compiled again. */
 const COMPILED_MAX = 10_000;
-const REGULAR = 0;
+
+/** `again` and `long`: see `Stop`. */
+export type RunEnd = 'done' | 'again' | 'long' | 'paused';
 
 /** One interpreter, and the scripts that it has compiled. */
 export class ScriptMachine {
@@ -23,6 +29,9 @@ export class ScriptMachine {
   readonly #loadLibrary: number;
   readonly #onError: number;
   readonly #compiled = new Map<string, number>();
+  /** The coroutine in which scripts run, so that they can pause, and the reference that keeps it. 0: the next script needs a new one. */
+  #thread: State = 0;
+  #threadRef = 0;
 
   constructor(lua: LuaMachine) {
     this.#lua = lua;
@@ -40,11 +49,16 @@ export class ScriptMachine {
     this.#setArguments = api.luaL_ref(L, LUA_REGISTRY);
     // What is compiled from now on has the environment of scripts.
     api.lua_replace(L, LUA_GLOBALS);
-    lua.watch(() => this.#host.watch(), WATCH_INSTRUCTIONS);
+    lua.watch(() => this.#host.watch());
   }
 
-  get isLarge(): boolean {
-    return this.#lua.bytes.length > MEMORY_BYTES_KEPT;
+  get memoryBytes(): number {
+    return this.#lua.bytes.length;
+  }
+
+  /** Their libraries run anew when they are called next. */
+  forgetFunctions(): void {
+    for (const name of this.#compiled.keys()) if (name.includes(' ')) this.#forget(name);
   }
 
   /** Returns why the script does not compile. */
@@ -70,12 +84,12 @@ export class ScriptMachine {
       api.lua_settop(L, 0);
       return `Error compiling function: ${fault}`;
     }
-    host.run = loadingRun(log);
+    host.begin(loadingRun(log));
     host.registered = [];
     api.lua_pcall(L, 1, 1, 0);
     const { registered } = host;
     const { stop } = host.run;
-    host.run = noRun();
+    host.begin(noRun());
     const fault = typeof stop === 'object' ? stop.error : this.#popText();
     api.lua_settop(L, 0);
     if (fault === undefined && registered.length > 0) {
@@ -87,52 +101,93 @@ export class ScriptMachine {
   }
 
   /** A function gets the keys and arguments as tables; other scripts have them as `KEYS` and `ARGV`. */
-  run(
-    script: Script,
-    keys: readonly Buffer[],
-    args: readonly Buffer[],
-    run: Run,
-    out: ReplyBuffer,
-  ): 'done' | 'again' | 'long' {
+  run(script: Script, keys: readonly Buffer[], args: readonly Buffer[], run: Run, out: ReplyBuffer): RunEnd {
     const { L, lua: api } = this.#lua;
-    const { functionName } = script;
+    const name = nameOf(script);
     api.lua_settop(L, 0);
     const fault = this.compile(script);
-    const compiled = this.#compiled.get(nameOf(script));
+    const compiled = this.#compiled.get(name);
     if (compiled === undefined) {
       out.error(`ERR ${fault ?? 'Function not found'}`, 'latin1');
       return 'done';
     }
-    const isFunction = functionName !== undefined;
+    const isFunction = script.functionName !== undefined;
+    const thread = this.#thread === 0 ? this.#newThread() : this.#thread;
     this.#pushRef(this.#setArguments);
     if (!isFunction) this.#pushArguments(keys, args);
     api.lua_call(L, isFunction ? 0 : 2, 0);
-    this.#pushRef(this.#onError);
     this.#pushRef(compiled);
     if (isFunction) this.#pushArguments(keys, args);
-    this.#host.run = run;
-    const status = api.lua_pcall(L, isFunction ? 2 : 0, 1, 1);
+    api.lua_xmove(L, thread, isFunction ? 3 : 1);
+    this.#host.begin(run, thread);
+    return this.#resume(isFunction ? 2 : 0, script, out);
+  }
+
+  /** Goes on with the script that has paused. */
+  goOn(script: Script, out: ReplyBuffer): RunEnd {
+    return this.#resume(0, script, out);
+  }
+
+  /** The script that has paused does not go on. */
+  drop(): void {
+    this.#host.begin(noRun());
+    this.#thread = 0;
+  }
+
+  #resume(argumentCount: number, script: Script, out: ReplyBuffer): RunEnd {
+    const { L, lua: api } = this.#lua;
+    const thread = this.#thread;
+    const { run } = this.#host;
+    const status = api.lua_resume(thread, argumentCount);
+    if (status === STATUS.paused) return 'paused';
+    // Its first result, or its error.
+    if (status === STATUS.regular) api.lua_settop(thread, 1);
+    else this.#thread = 0;
+    api.lua_xmove(thread, L, 1);
+    if (status === STATUS.failed && run.stop === undefined) this.#placeError();
     const { stop, resp } = run;
-    this.#host.run = noRun();
+    this.#host.begin(noRun());
     if (stop === 'again' || stop === 'long') return stop;
     if (stop !== undefined) out.error(stop.error, 'latin1');
-    else if (status === REGULAR) writeValue(this.#lua, out, resp);
-    else out.error(`${this.#errorText()} script: ${functionName ?? script.sha}${this.#placeOfError()}`, 'latin1');
+    else if (status === STATUS.regular) writeValue(this.#lua, out, resp);
+    else
+      out.error(`${this.#errorText()} script: ${script.functionName ?? script.sha}${this.#placeOfError()}`, 'latin1');
     return 'done';
   }
 
-  #keep(compiled: readonly (readonly [name: string, ref: number])[]): void {
+  #newThread(): State {
     const { L, lua: api } = this.#lua;
-    const drop = (name: string, ref: number): void => {
-      api.luaL_unref(L, LUA_REGISTRY, ref);
-      this.#compiled.delete(name);
+    if (this.#threadRef !== 0) api.luaL_unref(L, LUA_REGISTRY, this.#threadRef);
+    this.#thread = api.lua_newthread(L);
+    this.#threadRef = api.luaL_ref(L, LUA_REGISTRY);
+    return this.#thread;
+  }
+
+  /** Adds to the error at the top where the script was. If the error takes no fields, that is the error. */
+  #placeError(): void {
+    const { L, lua: api } = this.#lua;
+    const isPlaced = (): boolean => {
+      this.#pushRef(this.#onError);
+      api.lua_insert(L, -2);
+      this.#pushRef(this.#threadRef);
+      return api.lua_pcall(L, 2, 1, 0) === STATUS.regular;
     };
-    if (this.#compiled.size + compiled.length > COMPILED_MAX) for (const [name, ref] of this.#compiled) drop(name, ref);
+    if (!isPlaced()) isPlaced();
+  }
+
+  #keep(compiled: readonly (readonly [name: string, ref: number])[]): void {
+    if (this.#compiled.size + compiled.length > COMPILED_MAX)
+      for (const name of this.#compiled.keys()) this.#forget(name);
     for (const [name, ref] of compiled) {
-      const before = this.#compiled.get(name);
-      if (before !== undefined) drop(name, before);
+      this.#forget(name);
       this.#compiled.set(name, ref);
     }
+  }
+
+  #forget(name: string): void {
+    const ref = this.#compiled.get(name);
+    if (ref !== undefined) this.#lua.lua.luaL_unref(this.#lua.L, LUA_REGISTRY, ref);
+    this.#compiled.delete(name);
   }
 
   #errorText(): string {
@@ -173,8 +228,4 @@ export class ScriptMachine {
       }
     }
   }
-}
-
-function nameOf({ sha, functionName }: Script): string {
-  return functionName === undefined ? sha : `${sha} ${functionName}`;
 }

@@ -3,68 +3,72 @@ import type { ReplyBuffer } from '../resp/reply-buffer.js';
 import { type LuaMachine, TYPE } from './lua-machine.js';
 
 const CR = 13;
+const MINUS = 45;
+const ZERO = 48;
+/** So many digits add up exactly. */
+const EXACT_DIGITS = 15;
 /** How deep tables may be within each other. */
 const DEPTH_MAX = 100;
 
-/** Pushes the reply in `bytes` as a value. Returns where it ends, and whether it is an error. */
+/** Pushes the reply in `bytes` as a value. Returns where it ends. */
 export function pushReply(machine: LuaMachine, bytes: Buffer, start = 0): number {
   const { lua, L } = machine;
-  let end = bytes.indexOf(CR, start);
+  let end = start + 1;
+  while (end < bytes.length && bytes[end] !== CR) end++;
   const next = end + 2;
   const kind = String.fromCharCode(bytes[start]);
-  const text = (): string => bytes.toString('latin1', start + 1, end);
   switch (kind) {
     case '+':
-      pushField(machine, 'ok', bytes.subarray(start + 1, end));
+      pushField(machine, 'ok', bytes, start + 1, end);
       return next;
     case '-':
-      pushField(machine, 'err', bytes.subarray(start + 1, end));
+      pushField(machine, 'err', bytes, start + 1, end);
       // Redis tells itself so that it has counted the error. Scripts that go through all fields find it.
       machine.pushText('ignore_error_stats_update');
       lua.lua_pushboolean(L, 1);
       lua.lua_rawset(L, -3);
       return next;
     case ':':
-      lua.lua_pushnumber(L, Number(text()));
+      lua.lua_pushnumber(L, integerIn(bytes, start + 1, end));
       return next;
     case '$': {
-      const length = Number(text());
+      const length = integerIn(bytes, start + 1, end);
       if (length < 0) {
         lua.lua_pushboolean(L, 0);
         return next;
       }
-      machine.pushBytes(bytes.subarray(next, next + length));
+      machine.pushBytes(bytes, next, next + length);
       return next + length + 2;
     }
     case '_':
       lua.lua_pushnil(L);
       return next;
     case '#':
-      lua.lua_pushboolean(L, text() === 't' ? 1 : 0);
+      lua.lua_pushboolean(L, bytes.toString('latin1', start + 1, end) === 't' ? 1 : 0);
       return next;
     case ',':
       lua.lua_createtable(L, 0, 1);
       machine.pushText('double');
-      lua.lua_pushnumber(L, toNumber(text()));
+      lua.lua_pushnumber(L, toNumber(bytes.toString('latin1', start + 1, end)));
       lua.lua_rawset(L, -3);
       return next;
     case '(':
-      pushField(machine, 'big_number', bytes.subarray(start + 1, end));
+      pushField(machine, 'big_number', bytes, start + 1, end);
       return next;
     case '=': {
-      const length = Number(text());
+      const length = integerIn(bytes, start + 1, end);
       lua.lua_createtable(L, 0, 1);
       machine.pushText('verbatim_string');
-      pushField(machine, 'format', bytes.subarray(next, next + 3));
+      pushField(machine, 'format', bytes, next, next + 3);
       machine.pushText('string');
-      machine.pushBytes(bytes.subarray(next + 4, next + length));
+      machine.pushBytes(bytes, next + 4, next + length);
       lua.lua_rawset(L, -3);
       lua.lua_rawset(L, -3);
       return next + length + 2;
     }
     case '*':
     case '>': {
-      const count = Number(text());
+      const count = integerIn(bytes, start + 1, end);
       if (count < 0) {
         lua.lua_pushboolean(L, 0);
         return next;
@@ -80,7 +84,7 @@ export function pushReply(machine: LuaMachine, bytes: Buffer, start = 0): number
     }
     case '%':
     case '~': {
-      const count = Number(text());
+      const count = integerIn(bytes, start + 1, end);
       lua.lua_checkstack(L, 6);
       lua.lua_createtable(L, 0, 1);
       machine.pushText(kind === '%' ? 'map' : 'set');
@@ -100,11 +104,19 @@ export function pushReply(machine: LuaMachine, bytes: Buffer, start = 0): number
   }
 }
 
-function pushField(machine: LuaMachine, name: string, value: Buffer): void {
+function pushField(machine: LuaMachine, name: string, bytes: Buffer, start: number, end: number): void {
   machine.lua.lua_createtable(machine.L, 0, 1);
   machine.pushText(name);
-  machine.pushBytes(value);
+  machine.pushBytes(bytes, start, end);
   machine.lua.lua_rawset(machine.L, -3);
+}
+
+function integerIn(bytes: Buffer, start: number, end: number): number {
+  if (bytes[start] === MINUS) return -integerIn(bytes, start + 1, end);
+  if (end - start > EXACT_DIGITS) return Number(bytes.toString('latin1', start, end));
+  let value = 0;
+  for (let at = start; at < end; at++) value = 10 * value + bytes[at] - ZERO;
+  return value;
 }
 
 function toNumber(text: string): number {

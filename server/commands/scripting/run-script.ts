@@ -4,11 +4,12 @@ import type { Keys } from '../../../cluster/coordinator/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Outgoing } from '../../net/transaction.js';
 import { FunctionBook, type FunctionIndex } from '../../scripting/function-index.js';
-import { LongScripts } from '../../scripting/long-script.js';
+import type { LongScripts } from '../../scripting/long-script.js';
 import { ScriptCalls } from '../../scripting/script-calls.js';
 import { ScriptEngine } from '../../scripting/script-engine.js';
 import type { Script } from '../../scripting/script-host.js';
 import { ScriptRecord } from '../../scripting/script-record.js';
+import { ScriptRunner } from '../../scripting/script-runner.js';
 import { UsualKeys } from '../../scripting/usual-keys.js';
 import type { Server } from '../../server.js';
 import { parseInt64 } from '../arguments/words.js';
@@ -19,9 +20,9 @@ import { sendAll } from '../pubsub/publishing.js';
 const TOO_OLD = 'ERR a script may use 10,000 keys, and needs all nodes of the cluster to run this version';
 const FIRST_KEY = 3;
 
-/** One interpreter for all short scripts of this process. */
+/** The interpreters of this process. */
 export const engine = new ScriptEngine();
-const longScripts = new LongScripts();
+const runner = new ScriptRunner(engine);
 const usualKeys = new UsualKeys();
 export const functionBook = new FunctionBook(engine);
 
@@ -89,44 +90,25 @@ export function runScript(
   };
   const run = (within: Keys, end: () => void): void => {
     isTooOld = within.missing === undefined;
-    if (!isTooOld) {
-      const host = (): ScriptCalls =>
-        new ScriptCalls(server, connection, within, {
-          isReadonly: isReadonly || !writes,
-          writesAnyway,
-          outbox,
-          uses: (key) => unused.delete(key),
-          record,
-        });
-      const rest = args.slice(firstArgument);
-      const undo = within.savepoint();
-      begin();
-      if (engine.run(script, keys, rest, host(), reply) === 'long') {
-        undo?.();
-        begin();
-        // It may go on for ever on what is only a guess.
-        if (within.missing?.length !== 0) {
-          lacking(within, end);
-          return;
-        }
-        if (!within.runsAlone()) {
-          end();
-          return;
-        }
-        const limitMs = server.config.luaTimeLimit;
-        const long = { script, keys, args: rest, resp: slot.resp };
-        longScripts.run(long, args, host(), limitMs, (ended, bytes) => {
-          if (ended === 'stopped') {
-            undo?.();
-            begin();
-          }
-          reply.raw(bytes);
-          end();
-        });
-        return;
-      }
+    if (isTooOld) {
+      end();
+      return;
     }
-    lacking(within, end);
+    const uses = (key: string): boolean => unused.delete(key);
+    const rights = { isReadonly: isReadonly || !writes, writesAnyway, outbox, uses, record };
+    runner.run({
+      script,
+      keys,
+      args: args.slice(firstArgument),
+      command: args,
+      within,
+      reply,
+      clock: server.clock,
+      limitMs: server.config.luaTimeLimit,
+      begin,
+      host: (pace) => new ScriptCalls(server, connection, within, rights, pace),
+      end: () => lacking(within, end),
+    });
   };
   const done = (failure: Failure | undefined): void => {
     expected.ended((key) => !unused.has(key));
@@ -154,14 +136,14 @@ function texts(words: readonly Buffer[]): string[] {
   return words.map((word) => word.toString('latin1'));
 }
 
-/** The function that has run for longest in a thread of its own. */
+/** The long function that has run for longest. */
 export function longFunction(): LongScripts['running'][number] | undefined {
-  return longScripts.running.find(({ functionName }) => functionName !== undefined);
+  return runner.long.running.find(({ functionName }) => functionName !== undefined);
 }
 
 /** Ends all long functions, or all other long scripts, and answers. */
 export function killLong({ server, slot }: Call, what: 'SCRIPT' | 'FUNCTION') {
-  const { running } = longScripts;
+  const { running } = runner.long;
   const meant = running.filter(({ functionName }) => (functionName !== undefined) === (what === 'FUNCTION'));
   if (meant.length === 0) {
     const other = what === 'SCRIPT' ? 'FUNCTION' : 'SCRIPT';

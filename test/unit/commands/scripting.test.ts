@@ -48,11 +48,69 @@ test.serial('a script that takes long keeps nobody waiting, and its result count
   t.is(await client.ask('GET runs'), bulk('1'));
 });
 
+/** Counts how often scripts begin. */
+function beginningsIn(t: ExecutionContext): { count: number } {
+  const { begin } = ScriptRecord.prototype;
+  const beginnings = { count: 0 };
+  t.teardown(() => {
+    ScriptRecord.prototype.begin = begin;
+  });
+  ScriptRecord.prototype.begin = function (this: ScriptRecord): void {
+    beginnings.count++;
+    begin.call(this);
+  };
+  return beginnings;
+}
+
+test.serial('a script of many calls runs once, while others are answered', async (t) => {
+  const live = await serverOf(t);
+  const [client, other] = [await live.connect(), await live.connect()];
+  await client.ask('CONFIG SET lua-time-limit 0');
+  const beginnings = beginningsIn(t);
+  const loop = 'for i = 1, 20000 do redis.call("hincrby", KEYS[1], "n", 1) end';
+  for (const [key, body] of Object.entries({ plain: loop, caught: `pcall(function() ${loop} end)` })) {
+    beginnings.count = 0;
+    let isOver = false;
+    const sum = run(client, `${body} return redis.call("hget", KEYS[1], "n")`, '1', key).finally(() => {
+      isOver = true;
+    });
+    const seen: string[] = [];
+    while (!isOver) seen.push(await other.ask('PING'));
+    t.is(await sum, bulk('20000'));
+    t.is(beginnings.count, 1);
+    t.true(seen.length > 1);
+  }
+});
+
+test.serial('more long scripts at once than can pause all come to their end', async (t) => {
+  const live = await serverOf(t);
+  const clients = await Promise.all(Array.from({ length: 6 }, () => live.connect()));
+  await clients[0]?.ask('CONFIG SET lua-time-limit 0');
+  const script = 'redis.call("incr", KEYS[1]) for i = 1, 3e6 do end return redis.call("incrby", KEYS[1], ARGV[1])';
+  const replies = await Promise.all(clients.map((client, at) => run(client, script, '1', `k${at}`, `${at}`)));
+  t.deepEqual(
+    replies,
+    clients.map((_, at) => `:${at + 1}\r\n`),
+  );
+});
+
+test.serial('a script that is killed between its calls has written nothing', async (t) => {
+  const live = await serverOf(t);
+  const [client, other] = [await live.connect(), await live.connect()];
+  await client.ask('RPUSH l a');
+  const endless = 'while true do redis.call("rpush", KEYS[1], "x") redis.call("hincrby", KEYS[2], "n", 1) end';
+  const killed = run(client, endless, '2', 'l', 'h');
+  while ((await other.ask('SCRIPT KILL')).startsWith('-NOTBUSY')) await other.ask('PING');
+  t.regex(await killed, /^-ERR Error running script: Script killed by user/);
+  t.is(await client.ask('LLEN l'), ':1\r\n');
+  t.is(await client.ask('EXISTS h'), ':0\r\n');
+});
+
 test.serial('a script that takes long begins anew in the database of its client', async (t) => {
   const live = await serverOf(t);
   const client = await live.connect();
   const script =
-    'redis.call("set", "k", "v") redis.call("select", 1) local s = 0 for i = 1, 1e6 do s = s + i end return s';
+    'redis.call("set", "k", "v") redis.call("select", 1) string.rep("a", 3e6) local s = 0 for i = 1, 1e6 do s = s + i end return s';
   t.is(await run(client, script, '1', 'k'), ':500000500000\r\n');
   t.is(await client.ask('GET k'), bulk('v'));
 });
@@ -64,8 +122,9 @@ test.serial('a script that takes long answers in the protocol of its client, as 
   const values = `true, false, 1.5, {double = 1.5}, {big_number = "12"}, {set = {a = true}},
     {verbatim_string = {format = "txt", string = "x"}}, redis.call("get", "none"), redis.call("hgetall", KEYS[1])`;
   const short = `redis.setresp(3) return {${values.replace(/\n */, ' ')}}`;
-  const long = `for i = 1, 1e7 do end ${short}`;
-  for (const hello of ['HELLO 2', 'HELLO 3']) {
+  // The first one pauses, and the second one needs a thread.
+  const longs = [`for i = 1, 1e7 do end ${short}`, `string.rep("a", 3e6) ${short}`];
+  for (const [hello, long] of longs.flatMap((each) => [['HELLO 2', each] as const, ['HELLO 3', each] as const])) {
     await client.ask(hello);
     const expected = await run(client, short, '1', 'h');
     t.is(await run(client, long, '1', 'h'), expected);
@@ -106,20 +165,14 @@ test.serial('a script moves by the time that it had the processor, later if it h
   const leaping = { nowMs: () => clock.nowMs(), monotonicUs };
   Object.defineProperty(live.server, 'clock', { value: leaping });
   const { cpuUsage } = process;
-  const { begin } = ScriptRecord.prototype;
   t.teardown(() => {
     process.cpuUsage = cpuUsage;
-    ScriptRecord.prototype.begin = begin;
   });
-  let beginnings = 0;
-  ScriptRecord.prototype.begin = function (this: ScriptRecord): void {
-    beginnings++;
-    begin.call(this);
-  };
+  const beginnings = beginningsIn(t);
   const runs = async (script: string): Promise<number> => {
-    beginnings = 0;
+    beginnings.count = 0;
     await run(client, script, '1', 'k');
-    return beginnings;
+    return beginnings.count;
   };
   process.cpuUsage = () => ({ user: 0, system: 0 });
   t.is(await runs('redis.call("get", KEYS[1]) for i = 1, 1e4 do end'), 1);
