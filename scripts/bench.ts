@@ -31,6 +31,8 @@ const STOP_MS = 10_000;
  */
 const WARM_UP_REQUESTS = 450_000;
 const QUICK_WARM_UP_REQUESTS = 30_000;
+const WARM_UP_JOBS = 5_000;
+const QUICK_WARM_UP_JOBS = 1_000;
 
 const LEGEND = "ratio: of redis-server's requests a second, measured in turn; target: what it is to be at least.";
 const QUICK_LEGEND = 'One short round tells nothing about that, nor does a machine with other work.';
@@ -59,9 +61,10 @@ class Bench {
     const contestants = [...sides.map(clusterContestant), redisContestant(this.#redis)];
     const tell = (text: string): void => progress(`${contender.name}, ${text}`);
     const { loads, length, isQuick } = this.#wishes;
+    const [requests, jobs] = isQuick ? [QUICK_WARM_UP_REQUESTS, QUICK_WARM_UP_JOBS] : [WARM_UP_REQUESTS, WARM_UP_JOBS];
     for (const load of warmUpLoads(loads)) {
       tell(`${load.name}, warming up`);
-      await warmUp(contestants, load, isQuick ? QUICK_WARM_UP_REQUESTS : WARM_UP_REQUESTS, tell);
+      await warmUp(contestants, load, load.prefix === undefined ? requests : jobs, tell);
     }
     const bouts: Bout[] = [];
     for (const load of loads) {

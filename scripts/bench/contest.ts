@@ -5,9 +5,10 @@
 import { cpuTimeUs } from '../processes/cpu-time.js';
 import { runLoad } from './load-run.js';
 import type { Measurement } from './measurement.js';
-import type { Load, Test } from './plan.js';
+import { DUE_JOBS, isOfQueues, type Load, type Test } from './plan.js';
 
 const REQUESTS_MIN = 20_000;
+const JOBS_MIN = 400;
 /** The length of the first run, which gives the rate for sizing the others. */
 const PROBE_SHARE = 0.5;
 const REQUESTS_MAX = 3_000_000;
@@ -43,7 +44,7 @@ export interface Length {
   readonly rounds: number;
   /** The approximate length of a run. */
   readonly runSeconds: number;
-  /** A run has at least so many requests; 20,000 when not named. */
+  /** A run has at least so many requests; 20,000 when not named, or 400 jobs. */
   readonly requestsMin?: number;
 }
 
@@ -107,10 +108,14 @@ export function inTurn<T>(all: readonly T[], round: number): T[] {
 }
 
 async function measure(contestant: Contestant, load: Load, test: Test, requests: number): Promise<Run> {
-  const beforeUs = cpuTimeUs(contestant.pids);
-  const measured = await runLoad(contestant.port, loadFor(contestant, load), test, requests);
-  const afterUs = cpuTimeUs(contestant.pids);
-  const cpuUs = beforeUs === undefined || afterUs === undefined ? undefined : (afterUs - beforeUs) / requests;
+  let cpuUs: number | undefined;
+  const measured = await runLoad(contestant.port, loadFor(contestant, load), test, requests, async (part) => {
+    const beforeUs = cpuTimeUs(contestant.pids);
+    const measurement = await part();
+    const afterUs = cpuTimeUs(contestant.pids);
+    if (beforeUs !== undefined && afterUs !== undefined) cpuUs = (afterUs - beforeUs) / requests;
+    return measurement;
+  });
   return { ...measured, cpuUs };
 }
 
@@ -122,9 +127,10 @@ async function requestsOfAll(
   contestants: readonly Contestant[],
   load: Load,
   test: Test,
-  { runSeconds, requestsMin = REQUESTS_MIN }: Length,
+  { runSeconds, requestsMin = isOfQueues(test) ? JOBS_MIN : REQUESTS_MIN }: Length,
   progress: Progress,
 ): Promise<Map<Contestant, number>> {
+  if (test === 'first-due') return new Map(contestants.map((contestant) => [contestant, DUE_JOBS]));
   const counts = new Map<Contestant, number>();
   for (const contestant of contestants) {
     const probe = Math.ceil(requestsMin * PROBE_SHARE) * Math.min(load.pipeline, 4);

@@ -3,7 +3,8 @@ import { SLOT_COUNT } from '../../cluster/ring/slots.js';
 import { parseBenchmarkCsv } from './benchmark-csv.js';
 import type { Measurement } from './measurement.js';
 import { runMessages } from './message-load.js';
-import { type Load, PLAIN, type Test } from './plan.js';
+import { isOfQueues, type Load, PLAIN, type Test } from './plan.js';
+import { type Meter, runQueue } from './queue-load.js';
 import { runTransactions } from './transaction-load.js';
 
 /** redis-benchmark tries for ever when nobody listens, so every run is given an end. */
@@ -28,9 +29,20 @@ const SHOWN_AS: Partial<Record<Test, string>> = {
 
 /**
  * Runs redis-benchmark once against 127.0.0.1:`port` with `requests` requests of one test of the load, or sends as many
- * transactions or messages. Gives what it measured; rejects with what it printed when it fails.
+ * transactions, messages or jobs. Gives what it measured; rejects with what it printed when it fails.
  */
-export async function runLoad(port: number, load: Load, test: Test, requests: number): Promise<Measurement> {
+export function runLoad(
+  port: number,
+  load: Load,
+  test: Test,
+  requests: number,
+  meter: Meter = (part) => part(),
+): Promise<Measurement> {
+  if (isOfQueues(test)) return runQueue(port, load, test, requests, meter);
+  return meter(() => runRequests(port, load, test, requests));
+}
+
+async function runRequests(port: number, load: Load, test: Test, requests: number): Promise<Measurement> {
   if (test === 'EXEC') return runTransactions(port, load, requests);
   if (test === 'PUBLISH') return runMessages(port, load, requests);
   const { connections, valueBytes, pipeline } = load;

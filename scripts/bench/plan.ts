@@ -13,7 +13,18 @@ export type Test =
   | 'EVAL'
   | 'EXEC'
   | 'PUBLISH'
-  | (typeof OF_COLLECTIONS)[number];
+  | (typeof OF_COLLECTIONS)[number]
+  | QueueTest;
+
+/** With BullMQ; a request is a job. */
+const OF_QUEUES = ['add', 'add-50', 'addBulk', 'process', 'process-3', 'priorities', 'delayed', 'first-due'] as const;
+export type QueueTest = (typeof OF_QUEUES)[number];
+/** So many jobs are due at once in `first-due`. */
+export const DUE_JOBS = 1_000;
+
+export function isOfQueues(test: Test): test is QueueTest {
+  return OF_QUEUES.some((one) => one === test);
+}
 
 /** They change one list, set, hash, sorted set or stream. */
 const OF_COLLECTIONS = [
@@ -50,6 +61,8 @@ export interface Load {
    * short ones are written to the journal, which is not what should be measured.
    */
   readonly database: number;
+  /** Of queues: what BullMQ puts before its keys. */
+  readonly prefix?: string;
 }
 
 /** A cluster to measure. */
@@ -105,6 +118,11 @@ const EVEN_MESSAGES: Load = { ...MESSAGES, name: 'even messages', aSecond: 8_000
 const COLLECTIONS: Load = { ...PLAIN, name: 'collections', tests: OF_COLLECTIONS, keys: undefined };
 const COLLECTIONS_PIPELINED: Load = { ...COLLECTIONS, name: 'collections -P 16', pipeline: 16 };
 
+/** With the second prefix all keys of a queue have one lead. */
+const QUEUES = ['bull', '{bull}'].map((prefix): Load => ({ ...PLAIN, name: prefix, tests: OF_QUEUES, prefix }));
+/** Names that stand for several loads. */
+export const GROUPS: ReadonlyMap<string, readonly Load[]> = new Map([['queues', [...QUEUES, SCRIPTS]]]);
+
 /** In this order, so that reads find the keys written. */
 export const LOADS: readonly Load[] = [
   PLAIN,
@@ -123,6 +141,7 @@ export const LONG_LOADS: readonly Load[] = [
   COLLECTIONS,
   COLLECTIONS_PIPELINED,
   EVEN_MESSAGES,
+  ...QUEUES,
   ...[10, 100].map((kib, index) => ({
     ...PLAIN,
     name: `${kib} KiB`,
@@ -133,10 +152,13 @@ export const LONG_LOADS: readonly Load[] = [
 ];
 /** What runs before the loads: those of the keys that they use. */
 export function warmUpLoads(loads: readonly Load[]): Load[] {
+  const queues = loads.filter(({ prefix }) => prefix !== undefined);
+  const jobs = queues.map((load): Load => ({ ...load, tests: ['process'] }));
+  if (queues.length === loads.length) return jobs;
   const warming = (sign: Test, tests: readonly Test[]): Load[] =>
     loads.some((load) => load.tests.includes(sign)) ? [{ ...PIPELINED, tests }] : [];
   const [counters, collections] = [warming('INCR', ['INCR']), warming('LPUSH', ['LPUSH', 'LPOP', 'XADD'])];
-  return [PIPELINED, PLAIN, ...counters, ...collections, ...loads.filter(({ cluster }) => cluster)];
+  return [PIPELINED, PLAIN, ...counters, ...collections, ...loads.filter(({ cluster }) => cluster), ...jobs];
 }
 /** The first is for comparison with the second: the same number of threads, but through one node. */
 export const CLUSTER_LOADS: readonly Load[] = [
@@ -167,7 +189,12 @@ const TARGETS: readonly Target[] = [
   { contender: 'buffer3', load: '-P 16', test: 'GET', ratio: 0.28 },
   { contender: 'buffer3', load: 'counters', test: 'INCR', ratio: 0.5 },
   { contender: 'buffer3', load: 'ten keys', test: 'MSET', ratio: 0.4 },
-  { contender: 'buffer3', load: 'scripts', test: 'EVAL', ratio: 0.25 },
+  { contender: 'buffer3', load: 'scripts', test: 'EVAL', ratio: 0.4 },
+  ...QUEUES.flatMap(({ name }) =>
+    OF_QUEUES.filter((test) => test !== 'first-due').flatMap((test) =>
+      ['buffer3', 'log3'].map((contender) => ({ contender, load: name, test, ratio: 0.3 })),
+    ),
+  ),
   { contender: 'buffer3', load: 'transactions', test: 'EXEC', ratio: 0.25 },
   { contender: 'buffer3', load: 'messages', test: 'PUBLISH', ratio: 0.5 },
   { contender: 'buffer3', load: 'counters -P 16', test: 'INCR', ratio: 0.16 },

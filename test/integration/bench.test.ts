@@ -6,12 +6,13 @@ import { clusterContestant, makeSide, redisContestant } from '../../scripts/benc
 import { comparisonOf, NAMES } from '../../scripts/bench/comparison.js';
 import { contest } from '../../scripts/bench/contest.js';
 import { runLoad } from '../../scripts/bench/load-run.js';
-import { type Load, PLAIN } from '../../scripts/bench/plan.js';
+import { GROUPS, type Load, PLAIN } from '../../scripts/bench/plan.js';
 import { buildRevision, RevisionError } from '../../scripts/bench/revision.js';
+import { ask } from '../../scripts/processes/ask.js';
 import { startAll } from '../../scripts/processes/local-nodes.js';
 import { freePorts } from '../../scripts/processes/ports.js';
 import { RedisServer } from '../../scripts/processes/redis-server.js';
-import { READY_MS } from './processes.js';
+import { READY_MS, TestCluster } from './processes.js';
 
 const LOAD: Load = { ...PLAIN, name: 'small', tests: ['SET', 'INCR', 'MSET', 'EVAL'], pipeline: 16, keys: 100 };
 const ALONE = ['--n', '1', '--r', '1', '--w', '1'];
@@ -46,6 +47,30 @@ test('a node and redis-server take the same load in turn, and the CPU time of ea
     t.is(reference.length, 1);
     if (process.platform === 'linux') t.true(present.every(({ cpuUs = 0 }) => cpuUs > 0));
   }
+});
+
+test('each row of queues measures its jobs once, and leaves no key behind', async (t) => {
+  const cluster = await TestCluster.start();
+  t.teardown(() => cluster.close());
+  const { port } = cluster.node(0);
+  const load = GROUPS.get('queues')?.find(({ name }) => name === '{bull}');
+  if (load === undefined) throw new Error('there is no such load');
+  for (const row of load.tests) {
+    const seen: string[] = [];
+    const look = async () =>
+      seen.push(
+        `${await ask(port, 'GET', '{bull}:bench:id')} added, ${await ask(port, 'ZCARD', '{bull}:bench:completed')} done`,
+      );
+    const { operationsPerSecond, p50Ms } = await runLoad(port, load, row, 20, async (part) => {
+      await look();
+      return part().finally(look);
+    });
+    t.true(operationsPerSecond > 0 && p50Ms > 0, row);
+    if (row.startsWith('add')) t.deepEqual(seen, ['null added, 0 done', '20 added, 0 done'], row);
+    else if (row === 'first-due') t.is(seen[0], '20 added, 0 done');
+    else t.deepEqual(seen, ['20 added, 0 done', '20 added, 20 done'], row);
+  }
+  t.deepEqual(await ask(port, 'KEYS', '*'), []);
 });
 
 test('a revision that git does not know is refused with its name', async (t) => {

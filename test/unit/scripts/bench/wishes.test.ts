@@ -24,6 +24,15 @@ test('--quick is one short round, and what is said beside it counts', (t) => {
   t.deepEqual(wishes('--quick', '--rounds', '5').length, { rounds: 5, runSeconds: 1 });
 });
 
+test('queues are three loads, and single rows can be chosen', (t) => {
+  const rows = (...words: string[]) =>
+    wishes(...words).loads.flatMap(({ name, tests }) => tests.map((one) => `${name} ${one}`));
+  t.is(rows('--loads', 'queues').length, 17);
+  t.deepEqual(rows('--loads', 'queues', '--tests', 'add'), ['bull add', '{bull} add']);
+  t.deepEqual(rows('--loads', '{bull},scripts', '--tests', 'delayed,EVAL'), ['scripts EVAL', '{bull} delayed']);
+  t.regex(String(readWishes(['--loads', 'plain', '--tests', 'add'])), /^--tests: expected some of SET,GET$/);
+});
+
 test('a revision is taken as it is', (t) => {
   t.is(wishes('--compare', 'HEAD~3').revision, 'HEAD~3');
 });
