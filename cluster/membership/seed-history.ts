@@ -58,10 +58,12 @@ export async function historyFromFounders(
   contact: Contact,
 ): Promise<Learned | undefined> {
   const { self, founders, partitionCount } = plan;
+  // One for all: each takes a ring to make.
+  const start = new Knowledge(partitionCount, foundingEvents(founders));
   const asked = founders
     .filter((founder) => !isSamePlace(founder, self))
     .map(async ({ host, peerPort }) => {
-      const newcomer = new Newcomer(world, plan, new Knowledge(partitionCount, foundingEvents(founders)));
+      const newcomer = new Newcomer(world, plan, start);
       await newcomer.ask(`${host}:${peerPort}`, await contact({ host, port: peerPort }, self.id));
       return newcomer.known;
     });
@@ -107,9 +109,12 @@ class Newcomer implements GossipParty {
 
   /** Of the cluster that the configuration means: that counts, unless another node has its address now. */
   learn(parcel: Parcel): void {
-    const events = [...this.#start.history.events, ...readEvents(parcel.events)];
-    const learned = this.#learned(events, parcel);
-    if (learned.id !== this.#plan.self.id) this.known = learned;
+    const { history } = this.#start;
+    const news = readEvents(parcel.events).filter(({ dot }) => history.get(dot) === undefined);
+    const { self } = this.#plan;
+    if (news.length === 0 && this.#start.at(self)?.id === self.id) return;
+    const learned = this.#learned([...history.events, ...news], parcel);
+    if (learned.id !== self.id) this.known = learned;
   }
 
   lend(): string {
