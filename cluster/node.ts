@@ -10,11 +10,10 @@ import { ClockRounds } from './clocks/clock-rounds.js';
 import { firstTime } from './clocks/first-time.js';
 import { FIRST_ANSWERS_MS } from './clocks/limits.js';
 import { WallClock } from './clocks/wall-clock.js';
-import { AskedTogether } from './coordinator/asking/asked-together.js';
 import { GapFilling } from './coordinator/asking/fill-gaps.js';
 import { answerStamp, greetWithStamp, Lateness } from './coordinator/asking/forward-stamp.js';
 import { type HeldWait, heldWrites } from './coordinator/asking/held-writes.js';
-import { IncrementsTogether } from './coordinator/asking/increments-together.js';
+import { Road } from './coordinator/asking/road.js';
 import { SafeCopies } from './coordinator/asking/safe-copies.js';
 import { Session } from './coordinator/asking/session.js';
 import { StampRounds } from './coordinator/asking/stamp-rounds.js';
@@ -174,7 +173,6 @@ export class ClusterNode {
   readonly #upgrade: Upgrade;
   readonly #store: Store;
   readonly #heldBack: HeldBackStore | undefined;
-  readonly #together: AskedTogether;
   readonly #coordination: Coordination;
   readonly #leads: Leads;
   readonly #service: PeerService;
@@ -390,7 +388,10 @@ export class ClusterNode {
       hedges: new HedgeQueue(world.timers, world.clock, () => this.peers.values(), options.requestTimeoutMs),
       keyLines: new KeyLines(() => this.#leads),
       leads: this.#leads,
-      increments: new IncrementsTogether(() => this.#coordination),
+      road: new Road(
+        () => this.#coordination,
+        () => this.openSession(),
+      ),
       unread: new UnreadTogether(() => this.#coordination),
       turns: new Turns(() => this.#coordination, new LongAnswers(world.timers, membership.self.id)),
       takenKeys: new TakenKeys(() => this.#coordination, this.peers, membership.self.id),
@@ -409,8 +410,6 @@ export class ClusterNode {
       isMember: (actor) => this.#isMember(actor),
     };
     this.gaps = new GapFilling(this.#coordination, this.#governor, world.latencies.recorder('coordinator copy'));
-    const asking = new Session(this.#coordination);
-    this.#together = new AskedTogether(world.timers, (batch, ended) => asking.commands.send(batch, ended));
     const { tombstoneGraceMs, clockDriftMaxMs } = options;
     const ageMs = reapingAgeMs(tombstoneGraceMs, clockDriftMaxMs);
     const forgotten = new Forgotten(store, hybridClock, tombstoneGraceMs);
@@ -567,7 +566,7 @@ export class ClusterNode {
 
   /** What one client connection talks to. */
   openSession(): Session {
-    return new Session(this.#coordination, this.#together);
+    return new Session(this.#coordination);
   }
 
   /** The time of day at which a counter was given out, in ms, as far as this node knows. */

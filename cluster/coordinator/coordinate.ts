@@ -67,7 +67,7 @@ function runCommands(
   { address }: ForwardedRequest,
   commands: readonly Buffer[],
   answer: (reply: ForwardedReply) => void,
-  asking: Asking,
+  { notAfterUs = NEVER_US, seen }: Asking,
   asker: Asker | undefined,
 ): void {
   const { longAnswers } = node.turns;
@@ -85,7 +85,7 @@ function runCommands(
       reply({ failure: toldTo(asker, node, address, failure), applied: isLeft, previous, object });
     else reply({ failure: NO_ROOM, applied: false, previous, object: undefined });
   };
-  node.turns.run(address, new AskedCommands(commands, done, { ...asking, takesLong }));
+  node.turns.run(address, new AskedCommands(commands, done, { notAfterUs, seen, takesLong }));
 }
 
 /** In the bytes between nodes a store that has failed may have written. Another node can run what has done nothing as if for the first time. */

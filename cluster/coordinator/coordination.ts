@@ -9,8 +9,8 @@ import type { NodeId } from '../ring/ring.js';
 import type { Identity } from '../storage/identity.js';
 import type { ActorId } from '../version/actor.js';
 import type { HybridClock } from '../version/hybrid-clock.js';
+import type { AsksLeads } from './asking/asks-leads.js';
 import type { Lateness } from './asking/forward-stamp.js';
-import type { GathersIncrements } from './asking/increment-step.js';
 import type { Remains } from './collections/remains.js';
 import type { HedgeQueue } from './copies/hedge.js';
 import type { WritesUnderWay } from './copies/writes-under-way.js';
@@ -62,7 +62,7 @@ export interface Coordination {
   readonly hedges: HedgeQueue;
   readonly keyLines: KeyLines;
   readonly leads: KnowsLeads;
-  readonly increments: GathersIncrements;
+  readonly road: AsksLeads;
   readonly unread: GathersUnread;
   readonly takenKeys: GivesKeys;
   readonly transactions: RunsOperations;

@@ -1,4 +1,5 @@
 /** HOT PATH. Serves requests of peers: takes objects, returns objects, and coordinates forwarded operations. */
+
 import type { Failure } from '../failure.js';
 import { type Durability, type LoadWaiter, REFUSED, STORED, type WriteWaiter } from '../replica/replica.js';
 import { NO_ROOM, whenKnown } from '../replica/when-known.js';
@@ -13,18 +14,16 @@ import type { Inbound, PeerRequests } from '../wire/peer-service.js';
 import type { Queries } from '../wire/queries.js';
 import { QuietLog } from '../wire/quiet-log.js';
 import { knowsLeads } from '../wire/versions.js';
-import { AskLead } from './asking/ask-lead.js';
-import { decodeStamp, STAMP_BYTES, type Stamp, sentAtUs } from './asking/forward-stamp.js';
+import { decodeStamp, STAMP_BYTES, sentAtUs } from './asking/forward-stamp.js';
 import {
   boundsFault,
   decodeRequest,
+  decodeRequests,
   encodeReply,
   type ForwardedReply,
   type ForwardedRequest,
-  type Modification,
+  KIND_INCREMENTS,
 } from './asking/forwarded.js';
-import { INCREMENTS } from './asking/increment-rows.js';
-import { Session } from './asking/session.js';
 import { ANSWERS_MEMORY_BYTES } from './collections/limits.js';
 import { acceptsForwarded, coordinate, isLead } from './coordinate.js';
 import type { Coordination } from './coordination.js';
@@ -38,7 +37,6 @@ import {
   PUT_STORED_WITH_MORE,
 } from './copies/put-status.js';
 import { type Asker, NOT_LEAD } from './leading/asked.js';
-import { incrementForAsker } from './leading/increment-for-asker.js';
 
 /** Replies are copied when they are sent. */
 const REPLY_MEMORY = Buffer.allocUnsafeSlow(ANSWERS_MEMORY_BYTES);
@@ -145,77 +143,69 @@ export class InboundRequests implements PeerRequests {
   }
 
   forward(from: Inbound, requestId: number, body: Buffer): void {
+    if (body[STAMP_BYTES] === KIND_INCREMENTS) from.decline(requestId);
+    else this.#take(from, requestId, 1, body, (rest, partitionCount) => [decodeRequest(rest, partitionCount)]);
+  }
+
+  forwardTogether(from: Inbound, firstId: number, count: number, body: Buffer): void {
+    this.#take(from, firstId, count, body, (rest, partitionCount) => decodeRequests(rest, count, partitionCount));
+  }
+
+  /** Begins the `count` operations behind the stamp of `body`. Each is answered by itself, so none waits for another. */
+  #take(
+    from: Inbound,
+    firstId: number,
+    count: number,
+    body: Buffer,
+    decode: (rest: Buffer, partitionCount: number) => readonly ForwardedRequest[],
+  ): void {
+    const { forwarding, replica, routes, world } = this.#node;
     const stamp = decodeStamp(body);
-    if (stamp === undefined) {
-      this.#refuse(from, requestId, 'it is without its stamp');
-      return;
-    }
-    if (body[STAMP_BYTES] === INCREMENTS) {
-      this.#increment(from, requestId, stamp, body.subarray(STAMP_BYTES));
-      return;
-    }
-    let request: ForwardedRequest;
+    let requests: readonly ForwardedRequest[];
     try {
-      request = decodeRequest(body.subarray(STAMP_BYTES), this.#node.routes.partitionCount);
+      if (stamp === undefined) throw new MalformedFields('it is without its stamp');
+      requests = decode(body.subarray(STAMP_BYTES), routes.partitionCount);
     } catch (error) {
       if (!(error instanceof MalformedFields)) throw error;
-      this.#refuse(from, requestId, error.message);
+      for (let at = 0; at < count; at++) this.#refuse(from, (firstId + at) >>> 0, error.message);
       return;
     }
-    const fault = boundsFault(request, this.#node.valueBytesMax);
+    const leftUs = forwarding.lateness.leftUs(from.peerId, stamp);
+    const nowUs = world.clock.monotonicUs();
+    const asker = { id: from.peerId, askedUs: sentAtUs(stamp, leftUs, nowUs), notAfterUs: nowUs + leftUs };
+    if (count > 1) {
+      for (const { address } of requests) replica.ahead.expectRow(address);
+      replica.ahead.fetch();
+    }
+    for (let at = 0; at < count; at++) this.#begin(from, (firstId + at) >>> 0, requests[at], asker, leftUs < 0);
+  }
+
+  #begin(from: Inbound, requestId: number, request: ForwardedRequest, asker: Asker, isLate: boolean): void {
+    const node = this.#node;
+    const fault = boundsFault(request, node.valueBytesMax);
     if (fault !== undefined) {
       this.#refuse(from, requestId, fault);
       return;
     }
-    const { counters, forwarding, world } = this.#node;
-    const leftUs = forwarding.lateness.leftUs(from.peerId, stamp);
-    if (leftUs < 0 && request.kind !== 'get') {
-      counters.late_forwards++;
+    if (isLate && request.kind !== 'get') {
+      node.counters.late_forwards++;
       from.decline(requestId);
       return;
     }
-    const nowUs = world.clock.monotonicUs();
     const answer = (reply: ForwardedReply): void => {
+      const told = reply.isWritten === true && !knowsLeads(from.version) ? { ...reply, isWritten: false } : reply;
       if (reply.failure === NOT_LEAD) from.decline(requestId);
-      else {
-        const isWritten = reply.isWritten === true && knowsLeads(from.version);
-        from.replyForward(requestId, encodeReply({ ...reply, isWritten }, REPLY_MEMORY));
-      }
+      else from.replyForward(requestId, encodeReply(told, REPLY_MEMORY));
     };
-    const isMine =
-      request.kind === 'modify' ? isLead(this.#node, request.address) : acceptsForwarded(this.#node, request.address);
-    if (!isMine) {
-      // The two nodes disagree about the ring or about who can be reached. The sender will hear who leads the key, or knows another node that can
-      // coordinate. One of an earlier version does not hear it.
-      if (request.kind === 'modify' && !knowsLeads(from.version)) this.#handOn(request, answer);
-      else from.decline(requestId);
+    if (request.kind === 'modify' ? isLead(node, request.address) : acceptsForwarded(node, request.address)) {
+      node.counters.forwarded_here++;
+      coordinate(node, request, answer, asker.notAfterUs, asker);
       return;
     }
-    counters.forwarded_here++;
-    coordinate(this.#node, request, answer, nowUs + leftUs, askerOf(from, stamp, leftUs, nowUs));
-  }
-
-  #handOn(request: Modification, answer: (reply: ForwardedReply) => void): void {
-    new AskLead(this.#node, request, () => new Session(this.#node), answer).start();
-  }
-
-  #increment(from: Inbound, requestId: number, stamp: Stamp, body: Buffer): void {
-    const { counters, forwarding, world } = this.#node;
-    const leftUs = forwarding.lateness.leftUs(from.peerId, stamp);
-    if (leftUs < 0) {
-      counters.late_forwards++;
-      from.decline(requestId);
-      return;
-    }
-    try {
-      from.replyForward(
-        requestId,
-        incrementForAsker(this.#node, askerOf(from, stamp, leftUs, world.clock.monotonicUs()), body),
-      );
-    } catch (error) {
-      if (!(error instanceof MalformedFields)) throw error;
-      this.#refuse(from, requestId, error.message);
-    }
+    // The two nodes disagree about the ring or about who can be reached. The sender will hear who leads the key, or knows another node that can
+    // coordinate. One of an earlier version does not hear it.
+    if (request.kind === 'modify' && !knowsLeads(from.version)) node.road.handOn(request, answer);
+    else from.decline(requestId);
   }
 
   #refuse(from: Inbound, requestId: number, reason: string): void {
@@ -237,10 +227,6 @@ export class InboundRequests implements PeerRequests {
     this.#node.hybridClock.observe(counter);
     return false;
   }
-}
-
-function askerOf({ peerId }: Inbound, stamp: Stamp, leftUs: number, nowUs: number): Asker {
-  return { id: peerId, askedUs: sentAtUs(stamp, leftUs, nowUs) };
 }
 
 /** Waits until objects and hints are stored. */

@@ -63,6 +63,10 @@ export const HELD_PAUSE_MS = 20;
 export const GROUP_ROWS_MAX = 1024;
 export const GROUP_BYTES_MAX = 8 * 2 ** 20;
 
+/** A frame to a lead has so many errands at most, and takes no more once it has so many bytes. A longer errand travels alone. */
+export const FRAME_ERRANDS_MAX = 512;
+export const FRAME_BYTES_FULL = 64 * 1024;
+
 /** How often, and after which time, a transaction begins anew because a lead of its keys went away. */
 export const LEADS_GONE_MAX = 50;
 export const LEAD_GONE_MS = 40;
@@ -77,5 +81,6 @@ export const INCREMENTS_SUMMED_MAX = 128;
 // Merges may combine what that many nodes have accepted.
 assert(SIBLINGS_MAX * 16 < ENCODABLE_SIBLINGS_MAX);
 assert(CLOCK_ENTRIES_LEFT_MAX * 16 < ENCODABLE_CLOCK_ENTRIES_MAX);
+assert(FRAME_ERRANDS_MAX <= GROUP_ROWS_MAX);
 assert(WRITE_BYTES_UNDER_WAY_MIN < WRITE_BYTES_UNDER_WAY_MAX);
 assert(WRITE_BYTES_UNDER_WAY_MAX / WRITE_BYTES_BESIDE < OUTSTANDING_MAX);

@@ -57,9 +57,9 @@ export function addToCounter(bytes: Buffer, start: number, end: number, actor: B
 }
 
 /** The integer that the text shows. Undefined if it has too many digits, or is no integer. */
-function safeInteger(bytes: Buffer, start: number, end: number): number | undefined {
+export function safeInteger(bytes: Buffer, start = 0, end = bytes.length): number | undefined {
   const first = bytes[start] === MINUS ? start + 1 : start;
-  if (end - first > SAFE_DIGITS) return undefined;
+  if (end <= first || end - first > SAFE_DIGITS) return undefined;
   let value = 0;
   for (let at = first; at < end; at++) {
     const digit = bytes[at] - ZERO;

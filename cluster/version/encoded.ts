@@ -2,6 +2,7 @@
  * HOT PATH. The operations of puts, merges and reads on encoded objects, without decoding them. The common cases (one
  * sibling, few clock entries) allocate at most the result. The rest uses the model in `object.ts`.
  */
+
 import { ACTOR_BYTES, type ActorId, readActor } from './actor.js';
 import {
   CLOCK_ENTRY_BYTES,
@@ -133,9 +134,14 @@ export function clockEntryCount(object: ObjectBytes): number {
   return object[1];
 }
 
+const NO_ENTRIES = Buffer.alloc(0);
+
 /** A copy of the clock's entries. */
 export function clockEntries(object: ObjectBytes | null): Buffer {
-  return object === null ? Buffer.alloc(0) : Buffer.from(object.subarray(OBJECT_HEADER_BYTES, siblingsOffset(object)));
+  if (object === null) return NO_ENTRIES;
+  const entries = Buffer.allocUnsafe(siblingsOffset(object) - OBJECT_HEADER_BYTES);
+  copyShort(object, OBJECT_HEADER_BYTES, entries, 0, entries.length);
+  return entries;
 }
 
 /** Whether the clock of `object` (null: nothing is held) includes these `entries` of another. */

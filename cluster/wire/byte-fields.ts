@@ -1,4 +1,5 @@
-import { readU64, writeU64 } from '../version/words.js';
+import { readU16, readU32, readU64, writeU32, writeU64 } from '../version/words.js';
+import { writeKey } from './messages.js';
 
 /** Appends little-endian fields to a growing buffer. */
 export class FieldWriter {
@@ -8,6 +9,16 @@ export class FieldWriter {
   /** How many bytes are expected; or memory for them, if what is written is not needed after the next writer has it. */
   constructor(expected: number | Buffer = 256) {
     this.#bytes = typeof expected === 'number' ? Buffer.allocUnsafe(expected) : expected;
+  }
+
+  /** How many bytes were written. */
+  get length(): number {
+    return this.#length;
+  }
+
+  /** Has the u32 before `at` say how many bytes were written since. */
+  lengthBefore(at: number): void {
+    writeU32(this.#bytes, at - 4, this.#length - at);
   }
 
   u8(value: number): this {
@@ -64,7 +75,8 @@ export class FieldWriter {
   text(value: string): this {
     this.u32(value.length);
     this.#reserve(value.length);
-    this.#length += this.#bytes.write(value, this.#length, value.length, 'latin1');
+    writeKey(this.#bytes, this.#length, value);
+    this.#length += value.length;
     return this;
   }
 
@@ -93,22 +105,25 @@ export class MalformedFields extends Error {
 /** Reads the fields of a `FieldWriter`. Throws `MalformedFields` if they are cut off, or are no safe integers. */
 export class FieldReader {
   readonly #bytes: Buffer;
-  #at = 0;
+  readonly #end: number;
+  #at: number;
 
-  constructor(bytes: Buffer) {
+  constructor(bytes: Buffer, start = 0, end = bytes.length) {
     this.#bytes = bytes;
+    this.#at = start;
+    this.#end = end;
   }
 
   u8(): number {
-    return this.#bytes.readUInt8(this.#take(1));
+    return this.#bytes[this.#take(1)];
   }
 
   u16(): number {
-    return this.#bytes.readUInt16LE(this.#take(2));
+    return readU16(this.#bytes, this.#take(2));
   }
 
   u32(): number {
-    return this.#bytes.readUInt32LE(this.#take(4));
+    return readU32(this.#bytes, this.#take(4));
   }
 
   u64(): number {
@@ -122,6 +137,12 @@ export class FieldReader {
     const length = this.u32();
     const start = this.#take(length);
     return this.#bytes.subarray(start, start + length);
+  }
+
+  /** As `bytes`, for what has fields itself. */
+  part(): FieldReader {
+    const start = this.#take(this.u32());
+    return new FieldReader(this.#bytes, start, this.#at);
   }
 
   /** A slice with this many bytes. */
@@ -148,21 +169,21 @@ export class FieldReader {
 
   /** What is left, without the last `count` bytes. */
   upTo(count: number): Buffer {
-    return this.raw(Math.max(0, this.#bytes.length - this.#at - count));
+    return this.raw(Math.max(0, this.#end - this.#at - count));
   }
 
   isAtEnd(): boolean {
-    return this.#at === this.#bytes.length;
+    return this.#at === this.#end;
   }
 
   /** Throws if there are unread bytes. */
   end(): void {
-    if (this.#at !== this.#bytes.length) throw new MalformedFields('bytes follow the last field');
+    if (this.#at !== this.#end) throw new MalformedFields('bytes follow the last field');
   }
 
   #take(count: number): number {
     const start = this.#at;
-    if (start + count > this.#bytes.length) throw new MalformedFields('a field is cut off');
+    if (start + count > this.#end) throw new MalformedFields('a field is cut off');
     this.#at += count;
     return start;
   }

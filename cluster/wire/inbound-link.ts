@@ -7,11 +7,13 @@
  *       \______________________\____ refused, late, silent, malformed, replaced --> closed
  * ```
  */
+
 import type { Link, LinkEvents } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { RowGroup } from '../version/row-group.js';
+import { readU16 } from '../version/words.js';
 import { BatchedWriter } from './batched-writer.js';
 import { FRAME_HEADER_BYTES, FrameDecoder, type FrameHandler } from './frames.js';
 import { greetingNodeId, ListeningHandshake, NONCE_BYTES, type PeerIdentity } from './handshake.js';
@@ -37,6 +39,7 @@ import {
   FIRST_REQUEST_ID,
   FORWARD,
   FORWARD_REPLY,
+  FORWARD_TOGETHER,
   GET,
   GetFields,
   HELLO,
@@ -53,6 +56,7 @@ import {
   QUERY,
   readClosing,
   saysMisfit,
+  TOGETHER_COUNT_BYTES,
 } from './messages.js';
 import { expectRowKeys, RowGroupFields } from './row-group.js';
 import { VERSION_MIN } from './versions.js';
@@ -101,6 +105,8 @@ export interface PeerRequests {
   get(from: Inbound, requestId: number, address: Address, fingerprint: number): void;
   /** `body` may be used only during the call. */
   forward(from: Inbound, requestId: number, body: Buffer): void;
+  /** As `forward`, for `count` requests, whose ids follow each other. */
+  forwardTogether(from: Inbound, firstId: number, count: number, body: Buffer): void;
   /** `body` may be used only during the call. */
   query(from: Inbound, requestId: number, body: Buffer): void;
 }
@@ -253,12 +259,25 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
         if (this.receivedUs < this.heldUpUntilUs) this.decline(requestId);
         else this.requests.forward(this, requestId, bytes.subarray(start, end));
         return undefined;
+      case FORWARD_TOGETHER:
+        return this.forwardTogether(requestId, bytes, start, end);
       case QUERY:
         this.requests.query(this, requestId, bytes.subarray(start, end));
         return undefined;
       default:
         return `${messageName(kind)} is not a request`;
     }
+  }
+
+  private forwardTogether(firstId: number, bytes: Buffer, start: number, end: number): string | undefined {
+    const operationsAt = start + TOGETHER_COUNT_BYTES;
+    const count = end < operationsAt ? 0 : readU16(bytes, start);
+    // Else a few bytes would ask for many replies.
+    if (count === 0 || count > end - operationsAt) return 'FORWARD_TOGETHER is cut off';
+    this.nextRequestId = (firstId + count) >>> 0;
+    if (this.receivedUs < this.heldUpUntilUs) for (let at = 0; at < count; at++) this.decline((firstId + at) >>> 0);
+    else this.requests.forwardTogether(this, firstId, count, bytes.subarray(operationsAt, end));
+    return undefined;
   }
 
   expect(kind: number, bytes: Buffer, start: number, end: number): void {

@@ -31,6 +31,7 @@ export const DECLINED = 24;
 export const PUT_HINTED = 25;
 export const PUT_COMPARED = 26;
 export const PUT_TOGETHER = 27;
+export const FORWARD_TOGETHER = 28;
 
 /** The id of the first request on a link. Each further id is one more, wrapping at 2^32. */
 export const FIRST_REQUEST_ID = 1;
@@ -61,6 +62,7 @@ export const MESSAGES: readonly MessageRow[] = [
   { kind: PUT_HINTED, name: 'PUT_HINTED', from: 'dialler', body: 'target 20, then as PUT' },
   { kind: PUT_COMPARED, name: 'PUT_COMPARED', from: 'dialler', body: 'as PUT' },
   { kind: PUT_TOGETHER, name: 'PUT_TOGETHER', from: 'dialler', body: 'target 20, durability u8, rows' },
+  { kind: FORWARD_TOGETHER, name: 'FORWARD_TOGETHER', from: 'dialler', body: 'count u16, operations' },
 ];
 
 /** Why a link was closed. Append-only. */
@@ -85,6 +87,7 @@ const MISFITS: ReadonlySet<number> = new Set([version, cluster, partitions, self
 
 const PUT_FIELDS_BYTES = 8;
 export const TARGET_BYTES = 20;
+export const TOGETHER_COUNT_BYTES = 2;
 const GET_FIELDS_BYTES = 7;
 /** `verdict` of a GET_REPLY. */
 const NOTHING = 0;
@@ -217,6 +220,13 @@ export function appendGetReply(
 export function appendWhole(out: OutBuffer, kind: number, requestId: number, body: Buffer | undefined): void {
   const at = appendHeader(out, kind, requestId, body?.length ?? 0);
   if (body !== undefined) out.bytes.set(body, at);
+}
+
+/** Appends `count` requests, from `firstId` on, whose operations are in `body`. */
+export function appendForwardTogether(out: OutBuffer, firstId: number, count: number, body: Buffer): void {
+  const at = appendHeader(out, FORWARD_TOGETHER, firstId, TOGETHER_COUNT_BYTES + body.length);
+  writeU16(out.bytes, at, count);
+  out.bytes.set(body, at + TOGETHER_COUNT_BYTES);
 }
 
 /** Appends a CLOSING. A long text is cut. */

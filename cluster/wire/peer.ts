@@ -2,6 +2,7 @@
  * HOT PATH. The dialling side: sends requests to one other node, and receives the replies. A request allocates nothing.
  * The requests of a turn, or of a few turns, are written together.
  */
+
 import type { LatencyRecorder } from '../ports/latency.js';
 import { audit } from '../ports/log.js';
 import type { PeerAddress } from '../ports/transport.js';
@@ -16,6 +17,7 @@ import type { PeerIdentity } from './handshake.js';
 import { keyFault, RECONNECT_DELAY_MAX_MS, TURN_BATCH_MAX } from './limits.js';
 import { LinkWatch, type WatchedLink } from './link-watch.js';
 import {
+  appendForwardTogether,
   appendGet,
   appendPut,
   appendPutHead,
@@ -35,6 +37,7 @@ import {
   putBodyBytes,
   putHintedBodyBytes,
   QUERY,
+  TOGETHER_COUNT_BYTES,
 } from './messages.js';
 import { type ConnectionOwner, PeerConnection } from './peer-connection.js';
 import { LINK_REFUSED } from './quiet-log.js';
@@ -46,7 +49,6 @@ import { appendPutTogether, rowGroupBytes } from './row-group.js';
 import {
   comparesPuts,
   comparesVersions,
-  incrementsTogether,
   knowsDatabase,
   knowsRuns,
   knowsWaiting,
@@ -168,11 +170,6 @@ export class Peer implements ConnectionOwner, WatchedLink {
   /** Whether it says whether it holds the same versions of several keys. */
   comparesVersions(): boolean {
     return comparesVersions(this.identity?.version ?? VERSION_MIN);
-  }
-
-  /** Whether it takes increments of several keys together. */
-  incrementsTogether(): boolean {
-    return incrementsTogether(this.identity?.version ?? VERSION_MIN);
   }
 
   takesTransactions(): boolean {
@@ -320,6 +317,21 @@ export class Peer implements ConnectionOwner, WatchedLink {
   /** Lets the peer coordinate an operation. `body` is in the coordinator's own encoding, and is copied. */
   forward(handler: ReplyHandler, body: Buffer): void {
     this.sendWhole(handler, FORWARD, body);
+  }
+
+  /** As `forward`, for several operations in one frame. Each is a request of its own, with its handler. The peer must be one that `knowsLeads`. */
+  forwardTogether(handlers: readonly ReplyHandler[], body: Buffer): void {
+    const connection = this.ready;
+    const fits = body.length + TOGETHER_COUNT_BYTES + FRAME_HEADER_BYTES <= this.options.frameBytesMax;
+    if (connection?.ready !== true || !fits || !this.table.hasRoomFor(handlers.length)) {
+      for (const handler of handlers) handler.failed(this, 'refused');
+      return;
+    }
+    const firstId = this.issue(handlers[0], FORWARD_REPLY, connection);
+    for (let at = 1; at < handlers.length; at++) this.table.issue(handlers[at], FORWARD_REPLY, this.turnUs);
+    this.turnRequests += handlers.length - 1;
+    appendForwardTogether(connection.writer.out, firstId, handlers.length, body);
+    connection.writer.appended();
   }
 
   /** Asks the peer about itself. The answer comes through `forwardReplied`. `body` is copied. */

@@ -32,6 +32,10 @@ export class RequestTable<Handler> {
     return this.waiting;
   }
 
+  hasRoomFor(count: number): boolean {
+    return this.window() + count <= OUTSTANDING_MAX;
+  }
+
   /** Issues the next id. -1: the table is full. `replyKind`: the kind of message that must answer. */
   issue(handler: Handler, replyKind: number, startUs: number): number {
     if (this.window() > this.mask && !this.grow()) return -1;

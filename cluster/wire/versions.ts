@@ -39,17 +39,12 @@ export function comparesVersions(version: number): boolean {
   return version > 6;
 }
 
-/** Whether a node that speaks `version` takes increments of several keys together. */
-export function incrementsTogether(version: number): boolean {
-  return version > 6;
-}
-
 /** Whether a node that speaks `version` knows rows that several elements of such a collection share. */
 export function knowsRuns(version: number, type: CollectionType): boolean {
   return version > (type === 'list' ? 7 : 8);
 }
 
-/** Whether a node that speaks `version` says who leads, and heeds it. */
+/** Whether a node that speaks `version` says who leads, and heeds it. It also takes FORWARD_TOGETHER. */
 export function knowsLeads(version: number): boolean {
   return version > 9;
 }

@@ -156,7 +156,7 @@ finds(
   Leads.prototype,
   'membersChanged',
   () => undefined,
-  { seed: 1 },
+  { seed: 2 },
 );
 
 finds(
@@ -165,7 +165,7 @@ finds(
   Leads.prototype,
   'linked',
   () => undefined,
-  { alsoBroken: ['who is out is refused', 'who is out is told on the first link'] },
+  { seed: 5, alsoBroken: ['who is out is refused', 'who is out is told on the first link'] },
 );
 
 finds(
@@ -183,7 +183,7 @@ finds(
   Leads.prototype,
   'look',
   () => undefined,
-  { seed: 6 },
+  { seed: 13 },
 );
 
 finds(

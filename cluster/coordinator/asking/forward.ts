@@ -7,13 +7,14 @@
  *
  * A write has one coordinator at a time. The next is asked only when the one before has failed and can't begin any more, so
  * that no run is left that could come after the answer, and stand above what the client writes then. Gets may have two.
- * Changes are asked of the lead of their key alone (`leading/ask-lead.ts`).
+ * Changes are asked of the lead of their key alone (`errand.ts`).
  *
  * ```
  *   a write    sent            link lost      run elsewhere
  *                |-- may be begun --·------------|
  * ```
  */
+
 import type { Failure } from '../../failure.js';
 import { highestCounter } from '../../version/encoded.js';
 import { MalformedFields } from '../../wire/byte-fields.js';
@@ -28,23 +29,14 @@ import type { Placement } from '../placement.js';
 import { firstReachable, type Target } from '../target.js';
 import { beginWithinMs, fasterPrimary, mayCoordinate } from './choice.js';
 import { encodeStamp, mayBeginForMs } from './forward-stamp.js';
-import {
-  decodeReply,
-  encodeRequest,
-  type ForwardedReply,
-  type ForwardedRequest,
-  isKnownTo,
-  type Modification,
-} from './forwarded.js';
+import { bareReply, decodeReply, encodeRequest, type ForwardedReply, type GetOrPut, isKnownTo } from './forwarded.js';
 import { sendAhead } from './send-ahead.js';
-
-type Request = Exclude<ForwardedRequest, Modification>;
 
 export class ForwardOperation implements ReplyHandler, Hedgeable {
   readonly #node: Coordination;
   readonly #done: (reply: ForwardedReply) => void;
   readonly #tried: Target[] = [];
-  readonly #request: Request;
+  readonly #request: GetOrPut;
   readonly #valueBytes: number;
   #sentUs = 0;
   /** How long after it was last sent the operation may begin, in ms. */
@@ -57,7 +49,7 @@ export class ForwardOperation implements ReplyHandler, Hedgeable {
   /** How often all coordinators were asked. */
   #rounds = 1;
   #failure: Failure | undefined;
-  constructor(node: Coordination, request: Request, done: (reply: ForwardedReply) => void) {
+  constructor(node: Coordination, request: GetOrPut, done: (reply: ForwardedReply) => void) {
     this.#node = node;
     this.#request = request;
     this.#valueBytes = request.kind === 'get' ? 0 : request.written.value.length;
@@ -228,7 +220,7 @@ export class ForwardOperation implements ReplyHandler, Hedgeable {
 
   #fail(last: Failure): void {
     const failure = this.#isInDoubt ? this.#failure : last;
-    this.#end({ failure, applied: false, previous: undefined, object: undefined });
+    this.#end(bareReply(failure));
   }
 
   #end(reply: ForwardedReply): void {

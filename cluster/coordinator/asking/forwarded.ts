@@ -1,8 +1,10 @@
 /**
- * The bytes of an operation that one node asks another to coordinate, and of its answer. They are the bodies of FORWARD
- * and FORWARD_REPLY frames. Little-endian; kinds and codes are append-only.
+ * The bytes of an operation that one node asks another to coordinate, and of its answer. They are the bodies of FORWARD,
+ * FORWARD_TOGETHER and FORWARD_REPLY frames. Little-endian; kinds and codes are append-only.
  *
  * ```
+ *   FORWARD:  stamp | request                                                   stamp: `forward-stamp.ts`
+ *   FORWARD_TOGETHER: stamp | for each change: length u32 | request
  *   request:  kind u8 | db u8 | slot u16 | key | fields of the kind             slot: any of the key's partition
  *   a put:    context | what it writes: flags u8, expiry u64, value             flags as in an object
  *   a change: the code and the fields of its row in `../changes/change.ts`
@@ -13,12 +15,12 @@
  *   key, bytes: length u32, then that many bytes;  optional bytes: u8 0, or u8 1 and bytes
  * ```
  */
+
 import type { Failure } from '../../failure.js';
 import { Address } from '../../ring/address.js';
-import type { NodeId } from '../../ring/ring.js';
 import { partitionOf, SLOT_COUNT, type Slot, slotsOf } from '../../ring/slots.js';
 import { CLOCK_ENTRY_BYTES, flagsOf, kindIn, type ObjectBytes, objectFault, valueFault } from '../../version/codec.js';
-import { objectLength, type Written } from '../../version/encoded.js';
+import { objectAlone, type Written } from '../../version/encoded.js';
 import type { VersionVector } from '../../version/object.js';
 import { FieldReader, FieldWriter, MalformedFields } from '../../wire/byte-fields.js';
 import { keyFault } from '../../wire/limits.js';
@@ -27,7 +29,8 @@ import { type Change, kindOf, kindWithCode } from '../changes/change.js';
 import { readContext, writeContext } from '../changes/context-field.js';
 
 /** An operation on one key. */
-export type ForwardedRequest = { readonly address: Address } & ({ readonly kind: 'get' } | Put | Modification);
+export type ForwardedRequest = GetOrPut | Modification;
+export type GetOrPut = { readonly address: Address } & ({ readonly kind: 'get' } | Put);
 
 interface Put extends Accepted {
   readonly kind: 'put';
@@ -47,7 +50,7 @@ export interface Modification extends Accepted {
   /** Whether another node was asked before, and may have run it. */
   readonly again: boolean;
   /** The clock's entries of what the asking node holds, if it is a primary: see `Turn`. */
-  readonly seen?: Buffer;
+  readonly seen?: Buffer | undefined;
 }
 
 /** The result. `object` is there if the operation succeeded and the key holds something. */
@@ -58,16 +61,21 @@ export interface ForwardedReply {
   readonly object: ObjectBytes | undefined;
   /** Of a change: the other replicas are sent it already, also if the node that has asked could do that. Only for nodes that speak version 10. */
   readonly isWritten?: boolean;
-  /** The node that holds `object`, if this one is to write it to the other replicas: see `Turn`. Not sent. */
-  readonly holder?: NodeId;
+}
+
+/** A reply that says only whether something has failed. */
+export function bareReply(failure: Failure | undefined): ForwardedReply {
+  return { failure, applied: false, previous: undefined, object: undefined };
 }
 
 const NO_BYTES = Buffer.alloc(0);
 /** What is usually needed beside keys and values. */
 const FIELDS_BYTES = 128;
 
-// Append-only, with the codes of changes: 0x43 to 0x47. Retired: 2 to 7. 8 is INCREMENTS in `increment-rows.ts`.
+// Append-only, with the codes of changes: 0x43 to 0x47. Retired: 2 to 8.
 const KIND_GET = 0x01;
+/** Nodes of versions 7 to 9 ask for increments of several keys. If that is declined, they ask for each. */
+export const KIND_INCREMENTS = 0x08;
 const KIND_PUT = 0x42;
 const OPERATION_OF_VERSION_5_MAX = 5;
 /** Added to the kind of a change that another node may have run already. */
@@ -89,10 +97,24 @@ const FAILURE_CODES = [
 
 /** `before`: bytes that come first. */
 export function encodeRequest(request: ForwardedRequest, partitionCount: number, before: Buffer = NO_BYTES): Buffer {
+  const valueBytes =
+    request.kind === 'get' ? 0 : request.kind === 'put' ? request.written.value.length : changeBytes(request.change);
+  const writer = new FieldWriter(before.length + request.address.key.length + FIELDS_BYTES + valueBytes).raw(before);
+  writeRequest(writer, request, partitionCount);
+  return writer.finish();
+}
+
+/** Appends a change to the body of a FORWARD_TOGETHER. */
+export function appendRequest(writer: FieldWriter, request: Modification, partitionCount: number): void {
+  const at = writer.u32(0).length;
+  writeRequest(writer, request, partitionCount);
+  writer.lengthBefore(at);
+}
+
+function writeRequest(writer: FieldWriter, request: ForwardedRequest, partitionCount: number): void {
   const { partition, db, key } = request.address;
-  const writer = new FieldWriter(before.length + key.length + expectedBytes(request)).raw(before);
   writer.u8(kindByte(request)).u8(db).u16(slotsOf(partition, partitionCount).first).text(key);
-  if (request.kind === 'get') return writer.finish();
+  if (request.kind === 'get') return;
   if (request.kind === 'put') {
     const { context, written } = request;
     writeContext(writer, context);
@@ -101,14 +123,12 @@ export function encodeRequest(request: ForwardedRequest, partitionCount: number,
     if (request.seen !== undefined) writer.bytes(request.seen);
     kindOf(request.change).encode(writer, request.change, request.again);
   }
-  return writer.u64(request.asked).finish();
+  writer.u64(request.asked);
 }
 
-function expectedBytes(request: ForwardedRequest): number {
-  if (request.kind === 'put') return FIELDS_BYTES + request.written.value.length;
-  if (request.kind === 'get') return FIELDS_BYTES;
-  const { change, seen } = request;
-  return FIELDS_BYTES + (seen?.length ?? 0) + ('args' in change ? change.args.length : 0);
+/** How long a change is, without its short fields. */
+export function changeBytes(change: Change): number {
+  return change.kind === 'set' ? change.value.length : change.kind === 'operate' ? change.args.length : 0;
 }
 
 function kindByte(request: ForwardedRequest): number {
@@ -139,29 +159,41 @@ export function boundsFault(request: ForwardedRequest, valueBytesMax: number): s
 
 /** Reads a request and copies its bytes. Throws `MalformedFields`. */
 export function decodeRequest(body: Buffer, partitionCount: number): ForwardedRequest {
+  return readRequest(new FieldReader(Buffer.from(body)), partitionCount);
+}
+
+/** Reads the `count` requests behind the stamp of a FORWARD_TOGETHER, and copies their bytes. Throws `MalformedFields`. */
+export function decodeRequests(body: Buffer, count: number, partitionCount: number): ForwardedRequest[] {
   const reader = new FieldReader(Buffer.from(body));
+  const requests: ForwardedRequest[] = [];
+  while (requests.length < count) requests.push(readRequest(reader.part(), partitionCount));
+  reader.end();
+  return requests;
+}
+
+function readRequest(reader: FieldReader, partitionCount: number): ForwardedRequest {
   const kind = reader.u8();
   const db = reader.u8();
   const slot = reader.u16() as Slot;
   if (slot >= SLOT_COUNT) throw new MalformedFields(`slot ${slot} does not exist`);
-  const address = new Address(partitionOf(slot, partitionCount), db, reader.text());
-  const request = { address, ...decodeOperation(reader, kind) };
+  const request = readOperation(reader, kind, new Address(partitionOf(slot, partitionCount), db, reader.text()));
   reader.end();
   return request;
 }
 
-type Decoded = { readonly kind: 'get' } | Put | Omit<Modification, 'address'>;
-
-function decodeOperation(reader: FieldReader, kind: number): Decoded {
-  if (kind === KIND_GET) return { kind: 'get' };
+function readOperation(reader: FieldReader, kind: number, address: Address): ForwardedRequest {
+  if (kind === KIND_GET) return { kind: 'get', address };
   if (kind === KIND_PUT) {
-    return { kind: 'put', context: readContext(reader), written: decodeWritten(reader), asked: reader.u64() };
+    return { kind: 'put', address, context: readContext(reader), written: decodeWritten(reader), asked: reader.u64() };
   }
   const again = (kind & AGAIN) !== 0;
   const seen = (kind & SEEN) === 0 ? undefined : reader.bytes();
   if (seen !== undefined && seen.length % CLOCK_ENTRY_BYTES !== 0) throw new MalformedFields('a clock is cut off');
   const change = kindWithCode(kind & ~AGAIN & ~SEEN).decode(reader, again);
-  return { kind: 'modify', change, asked: reader.u64(), again, ...(seen && { seen }) };
+  const asked = reader.u64();
+  return seen === undefined
+    ? { kind: 'modify', address, change, asked, again }
+    : { kind: 'modify', address, change, asked, again, seen };
 }
 
 function decodeWritten(reader: FieldReader): Written {
@@ -188,7 +220,7 @@ export function encodeReply(reply: ForwardedReply, memory?: Buffer): Buffer {
     .u8(0)
     .u8(reply.applied ? (reply.isWritten === true ? APPLIED_AND_WRITTEN : 1) : 0)
     .optionalBytes(reply.previous);
-  return writer.optionalBytes(object?.subarray(0, objectLength(object))).finish();
+  return writer.optionalBytes(object && objectAlone(object)).finish();
 }
 
 function encodeFailure(writer: FieldWriter, failure: Failure): void {
@@ -214,7 +246,7 @@ export function decodeReply(body: Buffer): ForwardedReply {
   if (code !== 0) {
     const failure = decodeFailure(reader, code - 1);
     reader.end();
-    return { failure, applied: false, previous: undefined, object: undefined };
+    return bareReply(failure);
   }
   const effect = reader.u8();
   const previous = reader.optionalBytes();
@@ -222,8 +254,8 @@ export function decodeReply(body: Buffer): ForwardedReply {
   reader.end();
   const fault = object && objectFault(object);
   if (fault !== undefined) throw new MalformedFields(`an object is malformed: ${fault}`);
-  const isWritten = effect === APPLIED_AND_WRITTEN;
-  return { failure: undefined, applied: effect !== 0, previous, object, ...(isWritten && { isWritten }) };
+  const reply = { failure: undefined, applied: effect !== 0, previous, object };
+  return effect === APPLIED_AND_WRITTEN ? { ...reply, isWritten: true } : reply;
 }
 
 function decodeFailure(reader: FieldReader, index: number): Failure {

@@ -4,61 +4,48 @@
  *
  * Puts that this node coordinates, and gets after them, keep their order by themselves: the own replica takes them in
  * order, a put covers what came before it, and frames to a peer arrive in order. What runs elsewhere (forwarded) or takes
- * two steps (read-modify-write) holds back whatever this session asks of the same key until it has ended (`client-order.ts`); increments that
- * wait one behind the other are then done as one, and transactions run together.
+ * two steps (read-modify-write) holds back whatever this session asks of the same key until it has ended (`client-order.ts`).
  */
+
 import type { Failure } from '../../failure.js';
 import type { CommandRequest } from '../../ports/commands.js';
-import { BUFFER } from '../../replica/replica.js';
 import { Address } from '../../ring/address.js';
-import type { NodeId } from '../../ring/ring.js';
 import type { ObjectBytes } from '../../version/codec.js';
-import { clockEntries, highestCounter, type Written } from '../../version/encoded.js';
+import type { Written } from '../../version/encoded.js';
 import type { VersionVector } from '../../version/object.js';
 import type { KeysExpected } from '../../wire/messages.js';
-import type { Peer } from '../../wire/peer.js';
 import type { Change } from '../changes/change.js';
 import type { CommandDone } from '../changes/command.js';
-import type { Increment } from '../changes/increment.js';
-import { type IncrementAnswer, IncrementSum } from '../changes/increment-sum.js';
 import { isPrimary, leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import { GetOperation, type ReadDone, readAlone } from '../copies/get.js';
 import { GetsTogether } from '../copies/get-together.js';
-import { refusesTime } from '../copies/impossible-time.js';
 import { type PutElsewhere, PutOperation, type WriteDone } from '../copies/put.js';
 import { putAlone } from '../copies/put-alone.js';
 import { putKnown, putTogether } from '../copies/put-together.js';
 import type { RowPut } from '../copies/row-put.js';
-import { UNHEARD } from '../copies/unheard.js';
 import type { ClientPut, Keys, LongRead, ModifyDone, PutsDone, RunTurn } from '../keys.js';
-import { AskedChange, type ChangeDone, NOT_LEAD } from '../leading/asked.js';
-import { isNothingDone, SharedOutcome } from '../outcome.js';
-import type { Placement } from '../placement.js';
+import { SharedOutcome } from '../outcome.js';
 import type { JointOperation, Lacked, Place } from '../transaction/joint-operation.js';
 import { eachOnce, type WantedKey } from '../transaction/taken.js';
 import { View } from '../transaction/view.js';
-import { AskLead } from './ask-lead.js';
-import type { AskedTogether } from './asked-together.js';
-import { ClientCommands, type Elsewhere, isOpen } from './client-commands.js';
-import { ClientOrder, heldKey, heldKeys, ReadUnderWay } from './client-order.js';
-import type { CommandBatch } from './command-batch.js';
+import { ClientChanges } from './client-changes.js';
+import { type ClientOrder, heldKey, heldKeys, ReadUnderWay } from './client-order.js';
 import { ForwardOperation } from './forward.js';
-import type { ForwardedReply, ForwardedRequest } from './forwarded.js';
+import type { ForwardedReply, GetOrPut } from './forwarded.js';
 import { LastWrites } from './last-writes.js';
+import { isOpen } from './road.js';
 
-export class Session implements Keys, PutElsewhere, Elsewhere {
+export class Session implements Keys, PutElsewhere {
   readonly #node: Coordination;
-  /** Waiting increments or commands are taken up by those that wait last. */
-  readonly #order = new ClientOrder<IncrementSum | CommandBatch>();
+  readonly #changes: ClientChanges;
+  readonly #order: ClientOrder<unknown>;
   readonly #lastWrites = new LastWrites();
-  readonly #together: AskedTogether | undefined;
-  #commands: ClientCommands | undefined;
 
-  /** `together`: for what other clients of this node may ask at the same time. */
-  constructor(node: Coordination, together?: AskedTogether) {
+  constructor(node: Coordination) {
     this.#node = node;
-    this.#together = together;
+    this.#changes = new ClientChanges(node.road);
+    this.#order = this.#changes.order;
   }
 
   get missing(): undefined {
@@ -143,7 +130,7 @@ export class Session implements Keys, PutElsewhere, Elsewhere {
   }
 
   #forwardGet<T>(address: Address, state: T, done: ReadDone<T>): void {
-    this.forward({ kind: 'get', address }, (reply) => done(state, reply.failure, reply.object));
+    this.#forward({ kind: 'get', address }, (reply) => done(state, reply.failure, reply.object));
   }
 
   /**
@@ -200,8 +187,8 @@ export class Session implements Keys, PutElsewhere, Elsewhere {
     done: WriteDone<T>,
   ): void {
     const asked = this.#node.hybridClock.next();
-    const request: ForwardedRequest = { kind: 'put', address, context, written, asked };
-    this.forward(request, (reply) => done(state, reply.failure, reply.object));
+    const request: GetOrPut = { kind: 'put', address, context, written, asked };
+    this.#forward(request, (reply) => done(state, reply.failure, reply.object));
   }
 
   /**
@@ -252,43 +239,10 @@ export class Session implements Keys, PutElsewhere, Elsewhere {
     if (together.length > 0) putTogether(this.#node, together, ended, within);
   }
 
-  /** Read-modify-write, at the first reachable node of the preference list. */
+  /** Read-modify-write, at the lead of the key. */
   modify<T>(address: Address, change: Change, state: T, done: ModifyDone<T>): void {
     this.#lastWrites.note(address);
-    if (change.kind === 'increment') {
-      if (this.#incrementWaits(address, change, state, done)) return;
-    } else if (this.#order.waitsToWrite(address, () => this.modify(address, change, state, done))) {
-      return;
-    }
-    this.change(address, change, state, done);
-  }
-
-  /**
-   * Makes a change wait for its turn. If the last waiting operations of the key are increments of this session, it
-   * joins them.
-   */
-  #incrementWaits<T>(address: Address, change: Increment, state: T, done: ModifyDone<T>): boolean {
-    if (this.#order.isFree(address)) return false;
-    const answer: IncrementAnswer = (failure, applied, value, object) => done(state, failure, applied, value, object);
-    const last = this.#order.lastInLine(address);
-    if (last instanceof IncrementSum && last.address.db === address.db && last.takes(change, answer)) return true;
-    const sum = new IncrementSum(address, change, answer);
-    if (!this.#order.waitsToWrite(address, () => this.#add(sum))) return false;
-    this.#order.setLastInLine(address, sum);
-    return true;
-  }
-
-  /** The waiting increments have their turn. */
-  #add(sum: IncrementSum): void {
-    const { address } = sum;
-    this.#order.leavesLine(address, sum);
-    if (this.#order.waitsToWrite(address, () => this.#add(sum))) return;
-    this.change(address, sum.change, sum, (_sum, failure, _applied, value, object) => {
-      // Before everything that has arrived since.
-      for (const alone of sum.ended(failure, value, object).reverse()) {
-        this.#order.holdWith(address, () => this.#add(alone));
-      }
-    });
+    this.#changes.modify(address, change, state, done);
   }
 
   isOpen(address: Address): boolean {
@@ -301,139 +255,7 @@ export class Session implements Keys, PutElsewhere, Elsewhere {
 
   command(address: Address, request: CommandRequest, done: CommandDone, read?: LongRead): void {
     this.#lastWrites.note(address);
-    this.commands.ask(address, request, done, read);
-  }
-
-  /** Most clients have no collections. */
-  get commands(): ClientCommands {
-    this.#commands ??= new ClientCommands(this.#node, this.#order, this, this.#together);
-    return this.#commands;
-  }
-
-  /** Changes a key in its turn. */
-  change<T>(address: Address, change: Change, state: T, done: ModifyDone<T>): void {
-    if (change.kind !== 'increment' || !this.#joinsOthers(address, change, state, done)) {
-      this.#modifyAlone(address, change, state, done);
-    }
-  }
-
-  /** Lets an increment run together with others of this turn, if it can. */
-  #joinsOthers<T>(address: Address, change: Increment, state: T, done: ModifyDone<T>): boolean {
-    const { increments, keyspaces, routes } = this.#node;
-    const keyspace = keyspaces.ofRow(address);
-    const placement = routes.placement(address.partition, keyspace.n);
-    const step = increments.stepFor(change, placement, keyspace);
-    if (step === undefined) return false;
-    this.#order.hold(address);
-    step.waiting.push({
-      address,
-      change,
-      ended: (failure, value, object) =>
-        this.#modified(address, change, state, done, failure, failure === undefined, value, object),
-      runAlone: () => this.#modifyAlone(address, change, state, done),
-    });
-    return true;
-  }
-
-  #modifyAlone<T>(address: Address, change: Change, state: T, done: ModifyDone<T>): void {
-    const { routes, replica } = this.#node;
-    const placement = routes.placement(address.partition, this.#node.keyspaces.ofRow(address).n);
-    const target = leadOf(this.#node, address);
-    if (target !== undefined && target.peer === undefined) {
-      this.#modifyHere(address, change, state, done);
-    } else if (placement.isPrimary && replica.peek(address) === undefined) {
-      // Puts of this session may still wait for the key to be loaded. They must be sent before this one.
-      this.#order.hold(address);
-      replica.load(address, { loaded: () => this.#modifyAt(target?.peer, address, placement, change, state, done) });
-    } else {
-      this.#modifyAt(target?.peer, address, placement, change, state, done);
-    }
-  }
-
-  #modifyHere<T>(address: Address, change: Change, state: T, done: ModifyDone<T>): void {
-    this.#order.hold(address);
-    const asked = this.#node.hybridClock.next();
-    const ended: ChangeDone = (failure, applied, previous, object) =>
-      this.#modified(address, change, state, done, failure, applied, previous, object, asked);
-    this.#node.turns.run(address, new AskedChange(change, undefined, ended));
-  }
-
-  /** A change of a key that is held has ended. `asked`: when it was accepted; needed only if it can run again. */
-  #modified<T>(
-    address: Address,
-    change: Change,
-    state: T,
-    done: ModifyDone<T>,
-    failure: Failure | undefined,
-    applied: boolean,
-    previous: Buffer | undefined,
-    object: ObjectBytes | undefined,
-    asked = 0,
-  ): void {
-    if (failure?.code === 'StoreFailed' || failure === NOT_LEAD) {
-      // Another node runs it, in its turn.
-      this.forward(
-        { kind: 'modify', address, change, asked, again: failure !== NOT_LEAD && !isNothingDone(failure) },
-        (reply) => done(state, reply.failure, reply.applied, reply.previous, reply.object),
-        failure === NOT_LEAD ? undefined : failure,
-      );
-      return;
-    }
-    done(state, failure, applied, previous, object);
-    this.#order.release(address);
-  }
-
-  /** `lead`: the first reachable primary. Undefined: there is none. */
-  #modifyAt<T>(
-    lead: Peer | undefined,
-    address: Address,
-    placement: Placement,
-    change: Change,
-    state: T,
-    done: ModifyDone<T>,
-  ): void {
-    const seen = lead && this.#seenBy(address, placement, lead);
-    const asked = this.#node.hybridClock.next();
-    this.forward({ kind: 'modify', address, change, asked, again: false, ...(seen && { seen }) }, (reply) => {
-      const { failure, applied, previous, object, holder } = reply;
-      const isSound = object !== undefined && !refusesTime(this.#node, highestCounter(object), 'a forwarded change');
-      if (isSound && holder !== undefined) {
-        // If the key was flushed meanwhile, that came after the change.
-        const [made, answer] = [Buffer.from(object), previous && Buffer.from(previous)];
-        this.#replicate(address, made, holder, (failed, held) =>
-          done(state, failed, applied, answer, failed ? undefined : (held ?? made)),
-        );
-        return;
-      }
-      if (isSound) this.#keep(address, object);
-      done(state, failure, applied, previous, object);
-    });
-  }
-
-  /** Writes what another primary has made, and `holder` alone has, to the others. */
-  #replicate(
-    address: Address,
-    object: ObjectBytes,
-    holder: NodeId,
-    done: (failure: Failure | undefined, object: ObjectBytes | undefined) => void,
-  ): void {
-    const { w } = this.#node.keyspaces.ofRow(address);
-    new PutOperation(this.#node, address, undefined, [], undefined, (_state, failure, held) => {
-      // Whatever has failed here, the change has taken effect there.
-      done(failure && { code: 'WriteQuorumNotMet', answered: 1, needed: w, attempted: true }, held);
-    })
-      .replicating(object)
-      .heldBy(holder)
-      .start();
-  }
-
-  /** What this node has seen of a key, if it can write the result of a change to the replicas: see `Turn`. */
-  #seenBy(address: Address, { isPrimary }: Placement, lead: Peer): Buffer | undefined {
-    const { replica } = this.#node;
-    if (!isPrimary || !lead.comparesPuts() || !replica.takesAtOnce || !replica.serves(address.partition))
-      return undefined;
-    const local = replica.peek(address);
-    return local === undefined ? undefined : clockEntries(local);
+    this.#changes.command(address, request, done, read);
   }
 
   /** The keys of a turn stand behind earlier operations of this session, and hold back its later ones. */
@@ -509,31 +331,19 @@ export class Session implements Keys, PutElsewhere, Elsewhere {
   ): void {
     if (this.#order.waits(address, () => this.putElsewhere(address, context, written, storeFailure, done))) return;
     const asked = this.#node.hybridClock.next();
-    const request: ForwardedRequest = { kind: 'put', address, context, written, asked };
-    this.forward(request, ({ failure, object }) => done(failure, object), storeFailure);
-  }
-
-  /**
-   * Merges the result of a change that ran elsewhere into the own replica, if this node has one. W other nodes may
-   * already hold it before it arrives here, and the next plain put of this session must replace it.
-   */
-  #keep(address: Address, object: ObjectBytes): void {
-    if (isPrimary(this.#node, address)) this.#node.replica.merge(address, object, BUFFER, UNHEARD);
+    const request: GetOrPut = { kind: 'put', address, context, written, asked };
+    this.#forward(request, ({ failure, object }) => done(failure, object), storeFailure);
   }
 
   /** `storeFailure`: why this node can't coordinate, although it should. */
-  forward(request: ForwardedRequest, done: (reply: ForwardedReply) => void, storeFailure?: Failure): void {
+  #forward(request: GetOrPut, done: (reply: ForwardedReply) => void, storeFailure?: Failure): void {
     const { address } = request;
     this.#order.hold(address);
-    const newKeys = (): Keys => new Session(this.#node);
     const answered = (reply: ForwardedReply): void => {
       done(reply);
       this.#order.release(address);
     };
-    const operation =
-      request.kind === 'modify'
-        ? new AskLead(this.#node, request, newKeys, answered)
-        : new ForwardOperation(this.#node, request, answered);
+    const operation = new ForwardOperation(this.#node, request, answered);
     if (storeFailure === undefined) operation.start();
     else operation.startElsewhere(storeFailure);
   }

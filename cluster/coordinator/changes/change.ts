@@ -24,13 +24,15 @@ const KINDS: { readonly [K in Change['kind']]: ChangeKind<Extract<Change, { kind
   increment: INCREMENT,
 };
 
+const ALL_KINDS = Object.values(KINDS);
+
 export function kindOf(change: Change): ChangeKind<Change> {
   return KINDS[change.kind];
 }
 
 /** The kind with this code in a forwarded request. Throws `MalformedFields`. */
 export function kindWithCode(code: number): ChangeKind<Change> {
-  for (const kind of Object.values(KINDS)) if (kind.code === code) return kind;
+  for (const kind of ALL_KINDS) if (kind.code === code) return kind;
   throw new MalformedFields(`operation ${code} is not known`);
 }
 

@@ -11,7 +11,7 @@ import {
   increment,
   TOTALS_MAX,
 } from '../../version/counter.js';
-import { addToCounter } from '../../version/counter-add.js';
+import { addToCounter, safeInteger } from '../../version/counter-add.js';
 import { countedOn, type FoldedSibling, startingAt } from '../../version/counter-fold.js';
 import { type Decimal, decimalText, isInt64, parseDecimal, parseInteger, unitsAt } from '../../version/decimal.js';
 import { siblingCount, siblingEnd, siblingsOffset, type Written } from '../../version/encoded.js';
@@ -40,7 +40,9 @@ export const INCREMENT: ChangeKind<Increment> = {
   encode: (writer, { by, isFloat }) => void writer.u8(isFloat ? 1 : 0).text(decimalText(by)),
   decode(reader) {
     const isFloat = reader.u8() === 1;
-    const by = parseDecimal(reader.bytes());
+    const text = reader.bytes();
+    const short = safeInteger(text);
+    const by = short === undefined ? parseDecimal(text) : ({ units: BigInt(short), scale: 0 } as const);
     if (by === undefined || by === 'infinite') throw new MalformedFields('an increment is no number');
     return { kind: 'increment', by, isFloat };
   },

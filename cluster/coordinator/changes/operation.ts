@@ -21,8 +21,6 @@ export interface Operate {
   readonly kind: 'operate';
   readonly code: number;
   readonly args: Buffer;
-  /** Whether it never changes anything, and so can run again. Not sent. */
-  readonly onlyReads?: boolean;
   /** Which command has the same events, where the name of the one that was called does not say it. Not sent. */
   readonly stands?: { readonly for: string; readonly expiryMs: number };
 }

@@ -156,8 +156,9 @@ export const NOT_LEAD = { code: 'Overloaded', reason: 'another node leads the ke
 /** Another node that has asked for an operation. */
 export interface Asker {
   readonly id: NodeId;
-  /** When it has asked, at the earliest (monotonic). */
+  /** When it has asked, at the earliest, and after which time nothing may begin (monotonic). */
   readonly askedUs: number;
+  readonly notAfterUs: number;
 }
 
 /** What another primary held of a key when it asked for a change. */

@@ -2,13 +2,14 @@
  * HOT PATH. What a key holds, for those who have their turn on it, one after the other: each finds what those before it have made. What comes
  * of all of them is written once.
  */
+
 import type { KeyHeld, OpenKey } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
 import { readActor } from '../../version/actor.js';
 import { decodeObject, type ObjectBytes } from '../../version/codec.js';
 import { elementCount, encodeSeen } from '../../version/collection.js';
 import { epochOfFlush } from '../../version/counter.js';
-import { newestKind, type Written } from '../../version/encoded.js';
+import { includesClock, newestKind, type Written } from '../../version/encoded.js';
 import { COLLECTION } from '../../version/kinds.js';
 import type { Dot, VersionVector } from '../../version/object.js';
 import { applyAgain, applyChange, type Change, heldIn } from '../changes/change.js';
@@ -19,6 +20,7 @@ import { SMALL_BYTES_MAX } from '../collections/limits.js';
 import type { HeadHeld } from '../collections/open-collections.js';
 import type { Coordination } from '../coordination.js';
 import { counterDatedBack, successorOf } from '../copies/successor.js';
+import type { Asked } from './asked.js';
 
 export class KeyView {
   /** What the key holds, with all that was made of it but for what is `written`. */
@@ -160,7 +162,7 @@ export function headHeld(object: ObjectBytes, held: KeyHeld): HeadHeld {
 }
 
 /** `local`: what the own replica holds of the key. */
-export function applyingAt(node: Coordination, address: Address, local: ObjectBytes | null): Applying {
+function applyingAt(node: Coordination, address: Address, local: ObjectBytes | null): Applying {
   const { world, keyspaces, replica, hybridClock, routes } = node;
   return {
     nowMs: world.clock.nowMs(),
@@ -183,4 +185,24 @@ export function hasTooMany(node: Coordination, object: ObjectBytes): boolean {
 export function isLarge({ smallElementsMax }: Coordination, { kind, value }: Written): boolean {
   if (kind !== COLLECTION) return false;
   return value.length > SMALL_BYTES_MAX || elementCount(value) > smallElementsMax;
+}
+
+/** Whether `local` is all that R replicas hold: R is 1, or it is 2, and `local` has all that those who ask have just seen. */
+export function isReadByAsking(
+  node: Coordination,
+  address: Address,
+  local: ObjectBytes | null,
+  asked: readonly Asked[],
+): boolean {
+  const { keyLines, keyspaces, leads, replica, routes, world } = node;
+  const { n, r, w } = keyspaces.ofRow(address);
+  const placement = routes.placement(address.partition, n);
+  const needed = Math.min(r, placement.n);
+  if (!placement.isPrimary || needed > 2 || !replica.serves(address.partition)) return false;
+  if (needed < 2) return leads.isFresh(placement, w);
+  for (const { seen } of asked) {
+    if (seen === undefined || !includesClock(local, seen.clock) || !leads.countsSeen(placement, seen.askedUs))
+      return false;
+  }
+  return keyLines.countsSeen(world.clock);
 }

@@ -8,6 +8,7 @@
  * - if what is written can be taken back (`taken-back.ts`): then each replica says whether it has more than this node, and if one does, the turn
  *   begins anew on what all have.
  */
+
 import type { Failure } from '../../failure.js';
 import { StoreError } from '../../ports/store.js';
 import type { LoadWaiter } from '../../replica/replica.js';
@@ -15,7 +16,6 @@ import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import {
   highestCounter,
-  includesClock,
   joinBytes,
   newestDot,
   newestKind,
@@ -35,9 +35,9 @@ import { PutOperation } from '../copies/put.js';
 import { beforeWriting, lacksRoom, ofPart } from '../outcome.js';
 import type { Placement } from '../placement.js';
 import { firstReachable } from '../target.js';
-import { type Asked, AskedChange, AskedCommands, NOT_LEAD, type Seen } from './asked.js';
+import { type Asked, AskedChange, AskedCommands, NOT_LEAD } from './asked.js';
 import type { QueuedChange } from './key-lines.js';
-import { isLarge, KeyView } from './key-view.js';
+import { isLarge, isReadByAsking, KeyView } from './key-view.js';
 import { READ_FRESH_MS, READ_TRIES_MAX } from './limits.js';
 import { OPENING } from './runs-turns.js';
 import { mayBeTakenBack, mayWriteUnread, takenBack } from './taken-back.js';
@@ -113,7 +113,10 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
     // Whoever comes from now on may have been told of writes that this read misses.
     this.#turns.begins(this, this.address);
     const local = this.node.replica.peek(this.address);
-    if (local === undefined || !(this.#isReadByAsking(local) ? this.#runRead(local) : this.#writesUnread(local)))
+    if (
+      local === undefined ||
+      !(isReadByAsking(this.node, this.address, local, this.asked) ? this.#runRead(local) : this.#writesUnread(local))
+    )
       this.#readOthers();
   }
 
@@ -135,23 +138,6 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
   get #placement(): Placement {
     const { keyspaces, routes } = this.node;
     return routes.placement(this.address.partition, keyspaces.ofRow(this.address).n);
-  }
-
-  /** Whether R replicas were read, with those of the nodes that have asked. */
-  #isReadByAsking(local: ObjectBytes | null): boolean {
-    const { keyspaces, leads, replica } = this.node;
-    const { r, w } = keyspaces.ofRow(this.address);
-    const placement = this.#placement;
-    const needed = Math.min(r, placement.n);
-    if (!placement.isPrimary || needed > 2 || !replica.serves(this.address.partition)) return false;
-    return needed < 2 ? leads.isFresh(placement, w) : this.asked.every(({ seen }) => this.#includes(local, seen));
-  }
-
-  /** Whether `local` has all that a node which has asked has `seen`, so that this counts as a read. */
-  #includes(local: ObjectBytes | null, seen: Seen | undefined): boolean {
-    const { leads, keyLines, world } = this.node;
-    if (seen === undefined || !includesClock(local, seen.clock) || !keyLines.countsSeen(world.clock)) return false;
-    return leads.countsSeen(this.#placement, seen.askedUs);
   }
 
   #readOthers(): void {

@@ -2,25 +2,29 @@
  * Runs what is asked of the keys that this node leads: commands of the server, and plain changes. What is asked of one key while earlier ones are
  * under way has its turn together (`turn.ts`).
  */
+
 import type { Summary } from '../../census/collections.js';
 import type { Failure } from '../../failure.js';
 import { type Address, isElement } from '../../ring/address.js';
 import { readActor } from '../../version/actor.js';
 import { decodeObject, type ObjectBytes } from '../../version/codec.js';
-import { LARGE } from '../../version/kinds.js';
+import { highestCounter, newestKind, siblingCount } from '../../version/encoded.js';
+import { COLLECTION, LARGE } from '../../version/kinds.js';
 import { decodeHead } from '../../version/large-collection.js';
 import type { Peer } from '../../wire/peer.js';
-import { NEVER_US } from '../asking/forward-stamp.js';
+import { isPast, NEVER_US } from '../asking/forward-stamp.js';
 import { knownRows } from '../collections/collection-writer.js';
 import { besideHead } from '../collections/growth.js';
 import { LargeCollections } from '../collections/large-collections.js';
 import { LentCollection } from '../collections/lent-collection.js';
-import { AGREE_TRIES_MAX, OPENING_MS } from '../collections/limits.js';
+import { AGREE_TRIES_MAX, OBJECT_ANSWERED_MAX, OPENING_MS } from '../collections/limits.js';
 import type { LongAnswers } from '../collections/long-answers.js';
 import type { HeadHeld } from '../collections/open-collections.js';
 import type { Coordination } from '../coordination.js';
+import { counterDatedBack, isPlainReplacement } from '../copies/successor.js';
+import { countReachable } from '../target.js';
 import { type Asked, AskedCommands } from './asked.js';
-import { hasTooMany, headIn } from './key-view.js';
+import { hasTooMany, headIn, isLarge, isReadByAsking, KeyView } from './key-view.js';
 import { type GivenKey, type KeyMinting, type LentKey, OPENING, type RunsTurns } from './runs-turns.js';
 import { Turn } from './turn.js';
 
@@ -54,10 +58,43 @@ export class Turns implements RunsTurns {
     const { counters, keyLines } = node;
     counters.coordinated_modifies += asked.count;
     const isFree = keyLines.isFree(name);
+    if (isFree && asked.seen !== undefined && this.#runsAtOnce(node, address, asked)) return;
     if (!isFree && this.#waiting.get(name)?.takes(asked) === true) return;
     const turn = new Turn(node, this.#collections(), address, asked, this);
     if (!isFree) this.#waiting.set(name, turn);
     keyLines.enter(name, turn);
+  }
+
+  /**
+   * HOT PATH. A turn that ends within this call, and so needs no place in the line of its free key: who asks has seen no more than this node holds,
+   * and writes the result to the others. False: it is not that simple, and nothing was written.
+   */
+  #runsAtOnce(node: Coordination, address: Address, asked: Asked): boolean {
+    const { clockEntriesMax, counters, hybridClock, identity, replica } = node;
+    const local = replica.peek(address);
+    if (local === undefined || !mayRunAtOnce(node, address, local, asked)) return false;
+    const actor = replica.mintingActor(local);
+    if (!isPlainReplacement(local, actor, clockEntriesMax)) return false;
+    const isOfCommands = asked instanceof AskedCommands;
+    if (isOfCommands) this.#large?.close(address);
+    if (local !== null) hybridClock.observe(highestCounter(local));
+    const view = new KeyView(node, address, local, local, false);
+    asked.run(view);
+    view.close();
+    const { context, datedBackUs, written } = view;
+    if (written === undefined) {
+      asked.ended(undefined, local === null ? hybridClock.last : highestCounter(local), local ?? undefined, false);
+      return true;
+    }
+    const only = written[0];
+    if (context !== undefined || written.length !== 1) return false;
+    if (isOfCommands && (only.value.length > OBJECT_ANSWERED_MAX || isLarge(node, only))) return false;
+    if (only.kind === COLLECTION && this.#collections().unknownTo(address) !== undefined) return false;
+    const counter = datedBackUs ? counterDatedBack(node, address, local, datedBackUs) : hybridClock.next();
+    identity.noteCounter(hybridClock.last);
+    counters.coordinated_puts++;
+    asked.ended(undefined, counter, replica.replace(address, local, actor, counter, only), true);
+    return true;
   }
 
   begins(turn: Turn, { name }: Address): void {
@@ -146,4 +183,19 @@ export class Turns implements RunsTurns {
     this.#large ??= new LargeCollections(this.#nodeOf());
     return this.#large;
   }
+}
+
+/** Whether this node leads the key, has read it with `local`, and may acknowledge a write at once. */
+function mayRunAtOnce(node: Coordination, address: Address, local: ObjectBytes | null, asked: Asked): boolean {
+  const { keyspaces, leads, replica, routes } = node;
+  const keyspace = keyspaces.ofRow(address);
+  if (keyspace.durability !== 'buffer' || !replica.takesAtOnce) return false;
+  if (local !== null && (siblingCount(local) > 1 || newestKind(local) === LARGE)) return false;
+  if (asked instanceof AskedCommands && (node.openWith === undefined || (local?.length ?? 0) > OBJECT_ANSWERED_MAX))
+    return false;
+  const placement = routes.placement(address.partition, keyspace.n);
+  const { targets, n } = placement;
+  leads.look();
+  if (!leads.leads(placement) || countReachable(targets, 0, n) < Math.min(keyspace.w, n)) return false;
+  return isReadByAsking(node, address, local, [asked]) && !isPast(asked.notAfterUs, node);
 }

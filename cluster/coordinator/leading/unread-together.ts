@@ -57,7 +57,7 @@ function areCompared({ targets, n }: Placement, { r, durability }: KeyspaceRow):
   if (r !== 2 || n === 1 || durability !== 'buffer') return false;
   for (let place = 0; place < n; place++) {
     const { peer } = targets[place];
-    if (peer?.incrementsTogether() === false) return false;
+    if (peer?.comparesVersions() === false) return false;
   }
   return true;
 }

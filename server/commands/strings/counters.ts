@@ -1,7 +1,7 @@
 /** Commands that add to numbers. Increments that are taken at several nodes at once add up. */
 
-import type { Decimal } from '../../../cluster/version/decimal.js';
-import { parseDecimal } from '../../../cluster/version/decimal.js';
+import { safeInteger } from '../../../cluster/version/counter-add.js';
+import { type Decimal, parseDecimal } from '../../../cluster/version/decimal.js';
 import { refusesKey } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
@@ -25,7 +25,7 @@ function add(call: Call, by: Decimal, isFloat: boolean): void {
       if (refusesFailure(server, slot, failure)) return;
       if (value === undefined) throw new Error('an increment answered nothing');
       if (isFloat) slot.out.bulk(value);
-      else slot.out.integer(BigInt(value.toString('latin1')));
+      else slot.out.integer(safeInteger(value) ?? BigInt(value.toString('latin1')));
       slot.complete();
     },
   );

@@ -6,6 +6,7 @@ import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import { decodeObject, type ObjectBytes } from '../../../cluster/version/codec.js';
 import type { RowGroup } from '../../../cluster/version/row-group.js';
+import { FieldReader } from '../../../cluster/wire/byte-fields.js';
 import type { Peer, ReplyHandler } from '../../../cluster/wire/peer.js';
 
 type FailReason = 'unreachable' | 'timeout' | 'refused';
@@ -188,8 +189,6 @@ export class FakePeer {
   protocolVersion: number | undefined;
   /** Whether it knows PUT_COMPARED, PUT_TOGETHER and the question about versions. */
   comparing = true;
-  /** Whether it takes increments of several keys together. */
-  gathering = false;
   readonly puts: SentPut[] = [];
   readonly groups: SentGroup[] = [];
   readonly gets: SentGet[] = [];
@@ -222,10 +221,6 @@ export class FakePeer {
 
   comparesVersions(): boolean {
     return this.comparing;
-  }
-
-  incrementsTogether(): boolean {
-    return this.gathering;
   }
 
   putsTogether(): boolean {
@@ -351,6 +346,16 @@ export class FakePeer {
     // Without the stamp: it says when, not what.
     const request = Buffer.from(body.subarray(STAMP_BYTES));
     this.forwards.push(new SentBody(handler, this.asPeer(), request, decodeStamp(body)?.withinMs));
+  }
+
+  /** Each operation is one of `forwards`. */
+  forwardTogether(handlers: readonly ReplyHandler[], body: Buffer): void {
+    this.order.push('forward');
+    const reader = new FieldReader(Buffer.from(body), STAMP_BYTES);
+    for (const handler of handlers) {
+      this.forwards.push(new SentBody(handler, this.asPeer(), reader.bytes(), decodeStamp(body)?.withinMs));
+    }
+    reader.end();
   }
 
   query(handler: ReplyHandler, body: Buffer): void {

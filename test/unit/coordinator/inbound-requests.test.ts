@@ -1,6 +1,12 @@
 import test from 'ava';
 import { encodeStamp } from '../../../cluster/coordinator/asking/forward-stamp.js';
-import { decodeReply, encodeRequest, type ForwardedRequest } from '../../../cluster/coordinator/asking/forwarded.js';
+import {
+  appendRequest,
+  decodeReply,
+  encodeRequest,
+  type ForwardedRequest,
+  KIND_INCREMENTS,
+} from '../../../cluster/coordinator/asking/forwarded.js';
 import { bitfieldChange } from '../../../cluster/coordinator/changes/bitfield.js';
 import { appendChange, setBitChange, setRangeChange } from '../../../cluster/coordinator/changes/string-operations.js';
 import { PUT_NOT_LED, PUT_STORED, PUT_STORED_WITH_MORE } from '../../../cluster/coordinator/copies/put-status.js';
@@ -11,6 +17,7 @@ import type { NodeId } from '../../../cluster/ring/ring.js';
 import { clockEntries, highestCounter, versionFingerprint } from '../../../cluster/version/encoded.js';
 import { COUNTER_MAX } from '../../../cluster/version/hybrid-clock.js';
 import { readU64 } from '../../../cluster/version/words.js';
+import { FieldWriter } from '../../../cluster/wire/byte-fields.js';
 import { KEY_BYTES_MAX, QUIET_LINES_MAX } from '../../../cluster/wire/limits.js';
 import type { Inbound } from '../../../cluster/wire/peer-service.js';
 import { QUERY_KIND, Queries } from '../../../cluster/wire/queries.js';
@@ -466,4 +473,65 @@ test('what would be too long for the frames to the replicas is not coordinated, 
   t.deepEqual(replies.forwards, []);
   t.is(scripted.heldValues('k').length, 0);
   t.true(scripted.world.log.lines.length <= QUIET_LINES_MAX);
+});
+
+/** A frame that adds 2 to each key, of which the asking node has seen an object, or nothing. */
+function increments(...keys: readonly (readonly [key: string, seen: Buffer | null])[]): Buffer {
+  const writer = new FieldWriter().raw(encodeStamp({ process: 7, sentUs: 0, withinMs: FORWARD_WITHIN_MS }));
+  for (const [key, seen] of keys) {
+    const change = { kind: 'increment', by: { units: 2n, scale: 0 }, isFloat: false } as const;
+    const address = addressAt(PARTITION, 0, key);
+    appendRequest(
+      writer,
+      { kind: 'modify', address, change, asked: 1, again: false, seen: clockEntries(seen) },
+      PARTITIONS,
+    );
+  }
+  return writer.finish();
+}
+
+function sumsIn({ forwards }: Replies): string[] {
+  return forwards.map(([id, body]) => `${id}: ${decodeReply(body).previous}`);
+}
+
+test('of a frame the lead answers at once what is free and was read by asking, and the rest in its turn', async (t) => {
+  const { scripted, requests } = await open();
+  const replies = new Replies(scripted.peer(0).id);
+  const { name } = addressAt(PARTITION, 0, 'busy');
+  scripted.node.keyLines.hold(name);
+  const frame = increments(['a', null], ['busy', null], ['missed', NEW], ['a', null]);
+  transient(frame, (body) => requests.forwardTogether(replies, 1, 4, body));
+  t.deepEqual(sumsIn(replies), ['1: 2', '4: 4']);
+  t.deepEqual(
+    scripted.peers.flatMap(({ order }) => order),
+    ['get'],
+  );
+  t.is(scripted.held('missed'), null);
+  scripted.node.keyLines.leave(name);
+  t.deepEqual(sumsIn(replies), ['1: 2', '4: 4', '2: 2']);
+});
+
+test('what a node that is no primary says it has seen is no read', async (t) => {
+  const { scripted, requests, replies } = await open();
+  requests.forwardTogether(replies, 1, 1, increments(['a', null]));
+  t.deepEqual(sumsIn(replies), []);
+  t.is(scripted.held('a'), null);
+});
+
+test('nothing of a frame that is cut off is done, and each of its operations is declined', async (t) => {
+  const frame = increments(['a', null], ['b', null]);
+  const { scripted, requests } = await open();
+  for (let length = 0; length < frame.length; length++) {
+    const replies = new Replies(scripted.peer(0).id);
+    requests.forwardTogether(replies, 1, 2, frame.subarray(0, length));
+    t.deepEqual(replies.declined, [1, 2]);
+  }
+  t.is(scripted.held('a'), null);
+});
+
+test('increments that a node of an earlier version asks for together are declined', async (t) => {
+  const { requests, replies } = await open();
+  const stamp = encodeStamp({ process: 7, sentUs: 0, withinMs: FORWARD_WITHIN_MS });
+  requests.forward(replies, 1, Buffer.concat([stamp, Buffer.of(KIND_INCREMENTS), Buffer.alloc(8)]));
+  t.deepEqual(replies.declined, [1]);
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { Lateness } from '../../../cluster/coordinator/asking/forward-stamp.js';
-import { IncrementsTogether } from '../../../cluster/coordinator/asking/increments-together.js';
+import { Road } from '../../../cluster/coordinator/asking/road.js';
 import { Session } from '../../../cluster/coordinator/asking/session.js';
 import type { Change } from '../../../cluster/coordinator/changes/change.js';
 import { LongAnswers } from '../../../cluster/coordinator/collections/long-answers.js';
@@ -165,7 +165,10 @@ export class ScriptedNode {
       turns: new Turns(() => coordination, new LongAnswers(world.timers, '' as NodeId)),
       keyLines: new KeyLines(),
       leads: new FirstLeads(),
-      increments: new IncrementsTogether(() => coordination),
+      road: new Road(
+        () => coordination,
+        () => new Session(coordination),
+      ),
       unread: new UnreadTogether(() => coordination),
       takenKeys: new TakenKeys(() => coordination, new FakePeers(peers), membership.self.id),
       transactions: new Transactions(() => coordination),

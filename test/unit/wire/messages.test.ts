@@ -6,6 +6,7 @@ import { FRAME_HEADER_BYTES } from '../../../cluster/wire/frames.js';
 import { AS_LEAD } from '../../../cluster/wire/limits.js';
 import {
   appendClosing,
+  appendForwardTogether,
   appendGet,
   appendGetReply,
   appendPut,
@@ -54,6 +55,7 @@ test('messages are written as the golden bytes', (t) => {
     [GOLDEN.getReplySame, (out) => appendGetReply(out, 2, true, undefined, 0)],
     [GOLDEN.getReplyObject, (out) => appendGetReply(out, 2, false, OBJECT, OBJECT.length)],
     [GOLDEN.forward, (out) => appendWhole(out, FORWARD, 3, Buffer.from('do this'))],
+    [GOLDEN.forwardTogether, (out) => appendForwardTogether(out, 3, 2, Buffer.from('do this'))],
     [GOLDEN.forwardReply, (out) => appendWhole(out, FORWARD_REPLY, 3, Buffer.from('done'))],
     [GOLDEN.query, (out) => appendWhole(out, QUERY, 4, Buffer.from('how many'))],
     [GOLDEN.declined, (out) => appendWhole(out, DECLINED, 4, undefined)],

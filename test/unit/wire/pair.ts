@@ -77,6 +77,9 @@ export class Requests implements PeerRequests {
   forward(from: Inbound, id: number, body: Buffer): void {
     this.keep(from, id, `forward ${body}`);
   }
+  forwardTogether(from: Inbound, firstId: number, count: number, body: Buffer): void {
+    for (let at = 0; at < count; at++) this.keep(from, firstId + at, `forward ${at} of ${body}`);
+  }
   query(from: Inbound, id: number, body: Buffer): void {
     this.keep(from, id, `query ${body}`);
   }

@@ -9,7 +9,16 @@ import {
   TICK_MAX_MS,
   UNAUTHENTICATED_LINKS_MAX,
 } from '../../../cluster/wire/limits.js';
-import { appendWhole, CHALLENGE, DECLINED, FORWARD, HELLO, MESSAGES, PROOF } from '../../../cluster/wire/messages.js';
+import {
+  appendWhole,
+  CHALLENGE,
+  DECLINED,
+  FORWARD,
+  FORWARD_TOGETHER,
+  HELLO,
+  MESSAGES,
+  PROOF,
+} from '../../../cluster/wire/messages.js';
 import { OutBuffer } from '../../../cluster/wire/out-buffer.js';
 import { Peer } from '../../../cluster/wire/peer.js';
 import { addressAt } from '../address-at.js';
@@ -264,6 +273,27 @@ test('what the peers of a process that stood still have asked is not done, also 
   world.settle();
   t.not(state.closed, '');
   t.is(requests.asked.length, 0);
+});
+
+test('each operation of a frame that the network has held up is declined', async (t) => {
+  const { world, requests } = await listening();
+  const { link, state } = member(world);
+  world.advance(1_000);
+  link.write(frameOf(FORWARD_TOGETHER, 1, Buffer.from('\x02\x00held up')));
+  world.settle();
+  t.deepEqual(state.heard, Buffer.concat([1, 2].map((id) => frameOf(DECLINED, id, Buffer.alloc(0)))));
+  t.deepEqual(requests.asked, []);
+});
+
+test('a frame with no operations, or with more than it has bytes, closes the link', async (t) => {
+  for (const body of ['', '\x00\x00ops', '\x04\x00ops']) {
+    const { world, requests } = await listening();
+    const { link, state } = member(world);
+    link.write(frameOf(FORWARD_TOGETHER, 1, Buffer.from(body)));
+    world.settle();
+    t.not(state.closed, '');
+    t.deepEqual(requests.asked, []);
+  }
 });
 
 test('an operation that the network has held up is declined, as it was run elsewhere meanwhile; a later one is done', async (t) => {

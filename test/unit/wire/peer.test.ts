@@ -72,6 +72,28 @@ test('each kind of request reaches the other node and its reply comes back', asy
   t.is(peer.outstanding(), 0);
 });
 
+test('operations in one frame are requests of their own, and those behind them go on', async (t) => {
+  const { peer, requests, world } = await new Pair().connect();
+  const heard = [new Heard(), new Heard(), new Heard()];
+  peer.forwardTogether(heard.slice(0, 2), Buffer.from('ops'));
+  peer.forward(heard[2], Buffer.from('op'));
+  world.settle();
+  t.deepEqual(
+    requests.asked.map(({ text }) => text),
+    ['forward 0 of ops', 'forward 1 of ops', 'forward op'],
+  );
+  const [first, second, third] = requests.asked;
+  third.from.replyForward(third.id, Buffer.from('3'));
+  second.from.replyForward(second.id, Buffer.from('2'));
+  first.from.decline(first.id);
+  world.settle();
+  t.deepEqual(
+    heard.map(({ lines }) => lines),
+    [['refused'], ['answer 2'], ['answer 3']],
+  );
+  t.is(peer.outstanding(), 0);
+});
+
 test('how long the queue of a peer is does not count the requests of this turn, up to a batch', async (t) => {
   const { peer, world } = await new Pair().connect();
   const heard = new Heard();

@@ -47,7 +47,9 @@ async function open(waiting: readonly string[]) {
     const words = request.kind === 'modify' ? commandsOf(request.change)?.map(String) : undefined;
     return { sent, words, again: request.kind === 'modify' && request.again };
   };
+  await scripted.advance(0);
   lastOf(2).sent?.reply(replyWith('done'));
+  await scripted.advance(0);
   heard.length = 0;
   return { scripted, heard, lastOf };
 }
@@ -56,6 +58,7 @@ test('commands that only read run at the next lead at once when theirs goes away
   const { scripted, heard, lastOf } = await open(['read a', 'read b']);
   scripted.peer(2).up = false;
   lastOf(2).sent?.fail('unreachable');
+  await scripted.advance(0);
   t.like(lastOf(1), { words: ['read a', 'read b'], again: false });
   lastOf(1).sent?.reply(replyWith('1', '2'));
   t.deepEqual(heard, ['read a: 1', 'read b: 2']);

@@ -336,6 +336,7 @@ test('increments of one key that wait are one write, and each is told its own su
   const clients = [0, 1, 2, 3].map(() => scripted.openClient());
   for (const client of clients) client.modify('k', incr);
   scripted.peer(0).gets[0]?.reply(undefined);
+  await scripted.advance(0);
   t.is(scripted.peer(0).puts.length, 2);
   for (const put of scripted.peer(0).puts) put.reply();
   t.deepEqual(

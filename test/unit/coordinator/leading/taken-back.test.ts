@@ -1,6 +1,5 @@
 import test from 'ava';
 import fc from 'fast-check';
-import type { Change } from '../../../../cluster/coordinator/changes/change.js';
 import { PUT_STORED, PUT_STORED_WITH_MORE } from '../../../../cluster/coordinator/copies/put-status.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../../../../cluster/version/codec.js';
 import { encodeCounter, increment } from '../../../../cluster/version/counter.js';
@@ -10,12 +9,14 @@ import { foldSiblings } from '../../../../cluster/version/folded.js';
 import { COUNTER } from '../../../../cluster/version/kinds.js';
 import type { Sibling } from '../../../../cluster/version/object.js';
 import type { FakePeer } from '../fake-peer.js';
-import { actorNamed, counterAt, ScriptedNode } from '../scripted-node.js';
+import { actorNamed, type Client, counterAt, ScriptedNode } from '../scripted-node.js';
 
 const INT64_MAX = 2n ** 63n - 1n;
 
-function add(units: bigint): Change {
-  return { kind: 'increment', by: { units, scale: 0 }, isFloat: false };
+/** Asks for an increment, and ends the turn of the event loop. */
+function adds(scripted: ScriptedNode, client: Client, units: bigint): Promise<void> {
+  client.modify('k', { kind: 'increment', by: { units, scale: 0 }, isFloat: false });
+  return scripted.advance(0);
 }
 
 /** Plays a replica that answers what it is asked, from what it holds. */
@@ -78,7 +79,7 @@ function shownIn(object: ObjectBytes | null | undefined, nowMs: number): string 
 
 test('an increment of a counter is answered after one round, where the replicas hold no more', async (t) => {
   const { scripted, client, replicas } = await open();
-  client.modify('k', add(2n));
+  await adds(scripted, client, 2n);
   t.is(replicas[0]?.answer(), true);
   t.like(client.last(), { applied: true, previous: '7', failure: undefined });
   t.deepEqual(
@@ -89,18 +90,19 @@ test('an increment of a counter is answered after one round, where the replicas 
 
 test('the next change of the key waits until the increment can no longer be taken back', async (t) => {
   const { scripted, client, replicas } = await open();
-  client.modify('k', add(2n));
+  await adds(scripted, client, 2n);
   const next = scripted.openClient();
-  next.modify('k', add(1n));
+  await adds(scripted, next, 1n);
   t.is(scripted.peer(0).puts.length, 1);
   replicas[0]?.answer();
+  await scripted.advance(0);
   t.is(scripted.peer(0).puts.length, 2);
 });
 
 test('a string that only other replicas know refuses the increment, and stays', async (t) => {
   const { scripted, base, epoch, client, replicas, settle } = await open();
   for (const replica of replicas) replica.held = written(base, true, plain('text'), epoch + 100);
-  client.modify('k', add(2n));
+  await adds(scripted, client, 2n);
   settle();
   t.is(client.last().failure?.code, 'NotApplicable');
   const nowMs = scripted.world.clock.nowMs();
@@ -114,18 +116,18 @@ test('a sum that is too large only with what others have added is refused, and n
   const counter = increment(startingAt({ actor: first, counter: epoch }), other, { units: INT64_MAX - 6n, scale: 0 });
   const added = { tombstone: false, kind: COUNTER, expiryMs: 0, value: encodeCounter(counter) };
   for (const replica of replicas) replica.held = joinBytes(base, written(base, false, added, epoch + 100));
-  client.modify('k', add(2n));
+  await adds(scripted, client, 2n);
   settle();
   t.regex(String((client.last().failure as { reason?: string }).reason), /overflow/);
   t.is(shownIn(scripted.held('k'), scripted.world.clock.nowMs()), String(INT64_MAX - 1n));
-  client.modify('k', add(1n));
+  await adds(scripted, client, 1n);
   settle();
   t.is(client.last().previous, String(INT64_MAX));
 });
 
 test('a write that came after the increment and has seen it changes nothing about its answer', async (t) => {
   const { scripted, client, replicas, settle } = await open();
-  client.modify('k', add(2n));
+  await adds(scripted, client, 2n);
   const [sent] = scripted.peer(0).puts;
   const [replica] = replicas;
   if (sent === undefined || replica === undefined) throw new Error('nothing was sent');
@@ -139,7 +141,7 @@ test('a write that came after the increment and has seen it changes nothing abou
 test('if the increment can not be made anew it may have been written, and nobody runs it again', async (t) => {
   const { scripted, base, epoch, client, replicas } = await open();
   for (const replica of replicas) replica.held = written(base, true, plain('100'), epoch + 100);
-  client.modify('k', add(2n));
+  await adds(scripted, client, 2n);
   replicas[0]?.answer();
   for (const peer of scripted.peers) peer.up = false;
   for (const get of scripted.peers.flatMap(({ gets }) => gets)) get.reply(replicas[0]?.held);
@@ -149,7 +151,7 @@ test('if the increment can not be made anew it may have been written, and nobody
 test('a replica that can not compare is read first', async (t) => {
   const { scripted, client } = await open();
   scripted.peer(1).comparing = false;
-  client.modify('k', add(2n));
+  await adds(scripted, client, 2n);
   t.deepEqual(
     scripted.peers.map(({ puts }) => puts.length),
     [0, 0],
@@ -189,7 +191,7 @@ test('answers and values are those of an increment that reads first, whatever th
           if (holders.includes(place)) replica.held = joinBytes(base, theirs);
         }
         for (const peer of scripted.peers) peer.comparing = comparing;
-        client.modify('k', add(by));
+        await adds(scripted, client, by);
         settle();
         const { applied, previous, failure } = client.last();
         ends.push({ applied, previous, failure, shown: shownIn(scripted.held('k'), nowMs) });

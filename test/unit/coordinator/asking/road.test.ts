@@ -1,32 +1,18 @@
 import test from 'ava';
-import {
-  decodeAnswers,
-  encodeIncrements,
-  IncrementAnswers,
-  IncrementReader,
-  type IncrementRow,
-} from '../../../../cluster/coordinator/asking/increment-rows.js';
+import { decodeRequest, encodeReply } from '../../../../cluster/coordinator/asking/forwarded.js';
 import type { Change } from '../../../../cluster/coordinator/changes/change.js';
-import { incrementForAsker } from '../../../../cluster/coordinator/leading/increment-for-asker.js';
-import type { NodeId } from '../../../../cluster/ring/ring.js';
+import { appendChange } from '../../../../cluster/coordinator/changes/string-operations.js';
+import { FRAME_BYTES_FULL, FRAME_ERRANDS_MAX } from '../../../../cluster/coordinator/limits.js';
 import type { Slot } from '../../../../cluster/ring/slots.js';
 import { encodeObject, type ObjectBytes } from '../../../../cluster/version/codec.js';
 import { encodeCounter, increment } from '../../../../cluster/version/counter.js';
 import { startingAt } from '../../../../cluster/version/counter-fold.js';
 import { siblingsOffset, siblingValue } from '../../../../cluster/version/encoded.js';
 import { COUNTER } from '../../../../cluster/version/kinds.js';
-import { MalformedFields } from '../../../../cluster/wire/byte-fields.js';
-import { addressAt } from '../../address-at.js';
+import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
 import { PARTITIONS } from '../../replica/opened-replica.js';
-import {
-  actorNamed,
-  counterAt,
-  partitionOfSlot,
-  RUN_AGAIN_MS,
-  ScriptedNode,
-  SLOT_OF_OWN,
-  SLOT_OF_PEER,
-} from '../scripted-node.js';
+import type { FakePeer } from '../fake-peer.js';
+import { actorNamed, counterAt, RUN_AGAIN_MS, ScriptedNode, SLOT_OF_OWN, SLOT_OF_PEER } from '../scripted-node.js';
 
 const ELSEWHERE = actorNamed('a');
 const ONE: Change = { kind: 'increment', by: { units: 1n, scale: 0 }, isFloat: false };
@@ -51,10 +37,15 @@ async function open(slot: Slot = SLOT_OF_OWN) {
   for (const key of ['a', 'b', 'c']) scripted.hold(key, counterObject(epoch, 4n), slot);
   if (slot === SLOT_OF_OWN) {
     for (const key of ['a', 'b', 'c']) client.modify(key, ONE);
-    for (const peer of scripted.peers) for (const put of peer.puts) put.reply();
+    await scripted.advance(0);
+    for (const peer of scripted.peers) peer.groups.pop()?.reply();
+    scripted
+      .peer(0)
+      .queries.pop()
+      ?.reply(Buffer.of(1, 1, 1));
   }
   for (const peer of scripted.peers) {
-    peer.gathering = true;
+    peer.protocolVersion = VERSION_MAX;
     peer.order.length = 0;
     peer.gets.length = 0;
   }
@@ -114,92 +105,95 @@ test('while an increment may be taken back the next change of its key waits', as
   t.is(shown(scripted.held('a')), '7');
 });
 
-test('increments with another lead are one request, and what comes of them is one write to the others', async (t) => {
+function askedOf({ forwards }: FakePeer): string[] {
+  return forwards.map(({ body }) => {
+    const request = decodeRequest(body, PARTITIONS);
+    if (request.kind !== 'modify') return request.kind;
+    return `${request.change.kind} ${request.address.key}${request.again ? ' again' : ''}`;
+  });
+}
+
+/** The reply of a lead that has left the new object to the node that has asked. */
+function left(object: ObjectBytes): Buffer {
+  return encodeReply({ failure: undefined, applied: true, previous: Buffer.from(shown(object) ?? ''), object });
+}
+
+test('changes of all clients with another lead are one frame, and what comes of them is one write to the others', async (t) => {
   const { scripted, epoch, client } = await open(SLOT_OF_PEER);
   client.modify('a', ONE);
-  client.modify('b', ONE);
+  scripted.openClient(SLOT_OF_PEER).modify('b', appendChange(Buffer.from('x'), 100));
   client.modify('c', ONE);
   await scripted.advance(0);
-  t.deepEqual(
-    scripted.peers.map(({ order }) => order),
-    [['forward'], []],
-  );
-  const reader = new IncrementReader(scripted.peer(0).forwards[0]?.body ?? Buffer.alloc(0), PARTITIONS);
-  const asked: string[] = [];
-  while (reader.next()) asked.push(`${reader.address.key} ${reader.by}`);
-  t.deepEqual(asked, ['a 1', 'b 1', 'c 1']);
-
-  const said = new IncrementAnswers(100);
-  said.add(counterObject(epoch, 6n, epoch + 9));
-  said.add(undefined);
-  said.add(counterObject(epoch, 8n, epoch + 9));
-  scripted.peer(0).forwards[0]?.reply(said.finish());
+  const [lead, other] = scripted.peers;
+  t.deepEqual([lead.order, other.order], [['forward'], []]);
+  t.deepEqual(askedOf(lead), ['increment a', 'operate b', 'increment c']);
+  lead.forwards[0].reply(left(counterObject(epoch, 6n, epoch + 9)));
+  lead.forwards[2].reply(left(counterObject(epoch, 8n, epoch + 9)));
+  // They do not wait for the reply that is missing.
+  await scripted.advance(0);
   t.deepEqual(answers(client), ['modify a 6', 'modify c 8']);
+  t.deepEqual([lead.order, other.order], [['forward'], ['together']]);
   t.deepEqual(
-    scripted.peer(1).groups[0]?.rows.addresses.map(({ key }) => key),
+    other.groups[0].rows.addresses.map(({ key }) => key),
     ['a', 'c'],
   );
   t.is(shown(scripted.held('c', SLOT_OF_PEER)), '8');
-  // That which the lead has left out runs by itself.
-  t.is(scripted.peer(0).forwards.length, 2);
 });
 
-test('if the lead goes away the outcome is unknown, once it can not begin any more', async (t) => {
+test('of two results of one key the later one is written, in whatever order they come', async (t) => {
+  const { scripted, epoch, client } = await open(SLOT_OF_PEER);
+  client.modify('a', ONE);
+  scripted.openClient(SLOT_OF_PEER).modify('a', ONE);
+  await scripted.advance(0);
+  const [first, second] = scripted.peer(0).forwards;
+  second.reply(left(counterObject(epoch, 6n, epoch + 10)));
+  first.reply(left(counterObject(epoch, 5n, epoch + 9)));
+  t.deepEqual(answers(client), ['modify a 5']);
+  t.is(shown(scripted.held('a', SLOT_OF_PEER)), '6');
+});
+
+test('if the lead goes away, the next one is told that they may have run, once the first can not begin any more', async (t) => {
   const { scripted, client } = await open(SLOT_OF_PEER);
   client.modify('a', ONE);
   client.modify('b', ONE);
   await scripted.advance(0);
-  scripted.peer(0).up = false;
-  scripted.peer(0).forwards[0]?.fail('unreachable');
-  t.deepEqual(answers(client), []);
+  const [lead, other] = scripted.peers;
+  lead.up = false;
+  for (const sent of lead.forwards) sent.fail('unreachable');
+  await scripted.advance(1);
+  t.deepEqual(other.order, []);
   await scripted.advance(RUN_AGAIN_MS);
+  for (const get of other.gets) get.reply(undefined);
   t.deepEqual(answers(client), ['modify a OutcomeUnknown', 'modify b OutcomeUnknown']);
+  t.is(shown(scripted.held('a', SLOT_OF_PEER)), '4');
   t.is(scripted.node.writes.bytes, 0);
 });
 
-test('increments that the lead has declined run one by one', async (t) => {
+test('only what the lead has declined of a frame is asked for once more', async (t) => {
   const { scripted, client } = await open(SLOT_OF_PEER);
   client.modify('a', ONE);
   client.modify('b', ONE);
   await scripted.advance(0);
-  scripted.peer(0).forwards[0]?.fail('refused');
-  t.is(scripted.peer(0).forwards.length, 3);
+  scripted.peer(0).forwards[1].fail('refused');
+  await scripted.advance(RUN_AGAIN_MS);
+  t.deepEqual(askedOf(scripted.peer(0)), ['increment a', 'increment b', 'increment b']);
 });
 
-test('the lead adds to free counters of which it has seen what the asker has, and leaves out the others', async (t) => {
-  const { scripted, epoch } = await open();
-  const { node } = scripted;
-  const held = counterObject(epoch, 4n);
-  const row = (key: string, seen = held): IncrementRow => ({
-    address: addressAt(partitionOfSlot(SLOT_OF_OWN), 0, key),
-    by: -2,
-    held: seen,
-  });
-  node.keyLines.hold(addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'b').name);
-  const newer = counterObject(epoch, 4n, epoch + 2);
-  const body = encodeIncrements(Buffer.alloc(0), 1, [row('a'), row('b'), row('c', newer), row('absent'), row('a')]);
-  const done = decodeAnswers(incrementForAsker(node, { id: scripted.peer(0).id, askedUs: 0 }, body), 5);
-  t.deepEqual(done.map(shown), ['3', undefined, undefined, undefined, '1']);
-  t.is(shown(scripted.held('a')), '1');
-  // Who asks must be a primary too: it writes the results.
-  const stranger = decodeAnswers(incrementForAsker(node, { id: 'f'.repeat(40) as NodeId, askedUs: 0 }, body), 5);
-  t.deepEqual(stranger.map(shown), [undefined, undefined, undefined, undefined, undefined]);
+test('what a frame has no room for is in the next, and a long change travels alone', async (t) => {
+  const { scripted, client } = await open(SLOT_OF_PEER);
+  const lead = scripted.peer(0);
+  client.modify('long', appendChange(Buffer.alloc(FRAME_BYTES_FULL), 2 * FRAME_BYTES_FULL));
+  t.is(lead.order.length, 1);
+  for (let at = 0; at <= FRAME_ERRANDS_MAX; at++) client.modify(`key ${at}`, ONE);
+  await scripted.advance(0);
+  t.is(lead.order.length, 3);
+  t.is(lead.forwards.length, FRAME_ERRANDS_MAX + 2);
 });
 
-test('requests and answers that are cut off are malformed', (t) => {
-  const address = addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'key');
-  const held = counterObject(1, 1n);
-  const body = encodeIncrements(Buffer.alloc(0), 1, [{ address, by: 1, held }]);
-  const said = new IncrementAnswers(100);
-  said.add(held);
-  const answer = said.finish();
-  t.is(decodeAnswers(answer, 1).length, 1);
-  for (let length = 0; length < body.length; length++) {
-    // Nine bytes are a request for nothing.
-    if (length === 9) continue;
-    t.throws(() => new IncrementReader(body.subarray(0, length), PARTITIONS).next(), { instanceOf: MalformedFields });
-  }
-  for (let length = 0; length < answer.length; length++) {
-    t.throws(() => decodeAnswers(answer.subarray(0, length), 1), { instanceOf: MalformedFields });
-  }
+test('a lead of an earlier version is asked for each change by itself', async (t) => {
+  const { scripted, client } = await open(SLOT_OF_PEER);
+  scripted.peer(0).protocolVersion = 9;
+  client.modify('a', ONE);
+  client.modify('b', ONE);
+  t.deepEqual(scripted.peer(0).order, ['forward', 'forward']);
 });
