@@ -7,7 +7,7 @@ import { commandsOf, encodeAnswers } from './changes/command.js';
 import { ANSWERS_MEMORY_BYTES } from './collections/limits.js';
 import type { Coordination } from './coordination.js';
 import { GetOperation } from './copies/get.js';
-import { PutOperation } from './copies/put.js';
+import { spread } from './copies/spread.js';
 import { AskedChange, AskedCommands, type Asker, type Asking, type CommandsDone, type Seen } from './leading/asked.js';
 import { isNothingDone, lacksRoom } from './outcome.js';
 import { isAmongPrimaries, roleAt } from './placement.js';
@@ -39,7 +39,12 @@ export function coordinate(
       if (node.takenKeys.waits(address, () => coordinate(node, request, answer, notAfterUs))) return;
       // This node's counters for it are higher, as they are for a change.
       node.hybridClock.observe(request.asked);
-      new PutOperation(node, address, request.context, [request.written], undefined, done).notAfter(notAfterUs).start();
+      spread(
+        node,
+        [{ address, context: request.context, written: [request.written] }],
+        { notAfterUs, reusesMemory: true },
+        (failure, objects) => done(undefined, failure, objects[0]),
+      );
       break;
     case 'modify': {
       node.hybridClock.observe(request.asked);

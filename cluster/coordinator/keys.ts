@@ -8,8 +8,13 @@ import type { KeysExpected } from '../wire/messages.js';
 import type { Change } from './changes/change.js';
 import type { CommandDone } from './changes/command.js';
 import type { ReadDone } from './copies/get.js';
-import type { WriteDone } from './copies/put.js';
 import type { WantedKey } from './transaction/taken.js';
+
+/**
+ * The result of a put. `object` is what the coordinator holds now; its newest sibling is the written value. The bytes
+ * are valid only during the call.
+ */
+export type WriteDone<T> = (state: T, failure: Failure | undefined, object: ObjectBytes | undefined) => void;
 
 /** One of the rows that a client writes together. */
 export interface ClientPut {

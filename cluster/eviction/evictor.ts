@@ -7,7 +7,7 @@ import { Session } from '../coordinator/asking/session.js';
 import type { Change } from '../coordinator/changes/change.js';
 import { EXPIRE_IF_SOME } from '../coordinator/changes/expire.js';
 import type { Coordination } from '../coordinator/coordination.js';
-import { PutOperation } from '../coordinator/copies/put.js';
+import { spread } from '../coordinator/copies/spread.js';
 import { firstReachable } from '../coordinator/target.js';
 import type { Failure } from '../failure.js';
 import { type EvictionPolicy, isVolatile } from '../memory/eviction-policy.js';
@@ -278,12 +278,12 @@ export class Evictor extends BackgroundLoop {
     const context = decodeObject(record).clock;
     this.#underWay++;
     this.#fullness.leavingBytes += bytes;
-    new PutOperation({ ...node, hybridClock: dated }, address, context, [written], undefined, (_, failure) => {
+    spread({ ...node, hybridClock: dated }, [{ address, context, written: [written] }], {}, (failure) => {
       this.#underWay--;
       this.#fullness.leavingBytes -= bytes;
       this.#hasFailed ||= failure !== undefined;
       if (failure === undefined) this.#hasEvicted(address);
-    }).start();
+    });
   }
 
   /** The lead deletes it in the key's turn, as for `DEL`. Commands write the head again and again, and only the lead knows all rows to hide. */

@@ -41,7 +41,7 @@ const RULES: readonly Rule[] = [
   { centre: 'dispatch, commands', place: /^server\/(dispatch|commands|catalogue|acl|observe)/ },
   {
     centre: 'coordinator, writes',
-    place: /^cluster\/coordinator\/copies\/(put|quorum|stand|successor|durability|writes)/,
+    place: /^cluster\/coordinator\/copies\/(put|spread|quorum|stand|successor|durability|writ)/,
   },
   { centre: 'coordinator, reads', place: /^cluster\/coordinator\/copies\// },
   { centre: 'coordinator, the rest', place: /^cluster\/(coordinator|keyspaces|databases)\// },

@@ -3,8 +3,15 @@
 import type { Change } from '../../cluster/coordinator/changes/change.js';
 import { type CommandDone, requestBytes } from '../../cluster/coordinator/changes/command.js';
 import type { ReadDone } from '../../cluster/coordinator/copies/get.js';
-import type { WriteDone } from '../../cluster/coordinator/copies/put.js';
-import type { ClientPut, Keys, LongRead, ModifyDone, PutsDone, RunTurn } from '../../cluster/coordinator/keys.js';
+import type {
+  ClientPut,
+  Keys,
+  LongRead,
+  ModifyDone,
+  PutsDone,
+  RunTurn,
+  WriteDone,
+} from '../../cluster/coordinator/keys.js';
 import type { WantedKey } from '../../cluster/coordinator/transaction/taken.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { CommandRequest, OpenKey } from '../../cluster/ports/commands.js';

@@ -183,10 +183,10 @@ export abstract class Errand implements Modification, ReplyHandler {
     return refusesTime(node, counter, 'a forwarded change') ? undefined : object;
   }
 
-  /** This node has written what the lead had left to it. `held`: what it holds now, if that is more. */
-  replicated(reply: ForwardedReply, failure: Failure | undefined, held?: ObjectBytes): void {
+  /** This node has written what the lead had left to it. */
+  replicated(reply: ForwardedReply, failure: Failure | undefined): void {
     if (failure === undefined) {
-      this.#end(held === undefined ? reply : { ...reply, object: held });
+      this.#end(reply);
       return;
     }
     // Whatever has failed here, the change has taken effect there.

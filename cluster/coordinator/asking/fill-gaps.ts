@@ -12,8 +12,8 @@ import { encodeReplacing } from '../../version/encoded.js';
 import type { Change } from '../changes/change.js';
 import { isPrimary } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import { putTogether } from '../copies/put-together.js';
 import type { RowPut } from '../copies/row-put.js';
+import { spread } from '../copies/spread.js';
 import { SharedOutcome } from '../outcome.js';
 import { Session } from './session.js';
 
@@ -102,7 +102,7 @@ function fillGaps(node: Coordination, rows: readonly Gap[], counter: number, don
         ended(failure);
       });
     }
-    putTogether(node, together, ended);
+    spread(node, together, {}, ended);
   });
 }
 

@@ -11,10 +11,7 @@
  *
  * Commands of all clients on one key are one errand, and so are those that come while earlier ones are under way.
  */
-import type { Failure } from '../../failure.js';
-import type { KeyspaceRow } from '../../keyspaces/keyspaces.js';
 import type { Address } from '../../ring/address.js';
-import type { ObjectBytes } from '../../version/codec.js';
 import { joinBytes, newestKind } from '../../version/encoded.js';
 import { LARGE } from '../../version/kinds.js';
 import { FieldWriter } from '../../wire/byte-fields.js';
@@ -25,13 +22,11 @@ import { requestBytes } from '../changes/command.js';
 import { BATCHES_UNDER_WAY_MAX, OBJECT_ANSWERED_MAX } from '../collections/limits.js';
 import { isLead } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import { PutOperation } from '../copies/put.js';
-import { putGroup } from '../copies/put-together.js';
-import type { RowPut } from '../copies/row-put.js';
+import { madeRow, type RowPut } from '../copies/row-put.js';
+import { spread } from '../copies/spread.js';
 import type { Keys } from '../keys.js';
 import { forwardThrough } from '../leading/relay.js';
 import { FRAME_BYTES_FULL, FRAME_ERRANDS_MAX } from '../limits.js';
-import type { Placement } from '../placement.js';
 import type { AsksLeads, ClientCommand } from './asks-leads.js';
 import { CommandErrand } from './command-errand.js';
 import { type Carrier, ChangeErrand, type Errand, type Frame, type LeftRow } from './errand.js';
@@ -41,7 +36,6 @@ import { appendRequest, changeBytes, encodeRequest, type ForwardedReply, type Mo
 /** Begins the names of reads. No name of an address has such a character. */
 const READ = '\u0100';
 const FRAME_BYTES_EXPECTED = 1024;
-const NO_VALUES = [] as const;
 
 /** The commands of one key, or the reads of it in the same words. */
 interface CommandLine {
@@ -238,43 +232,34 @@ class LeadFrame implements Frame {
       const others: LeftRow[] = [];
       for (const row of left) {
         const { address: its } = row.errand;
-        if (row.object.length > OBJECT_ANSWERED_MAX) this.#replicateAlone(row);
+        if (row.object.length > OBJECT_ANSWERED_MAX) this.#spread([row]);
         else if (keyspaces.ofRow(its) !== keyspace) others.push(row);
         else (routes.placement(its.partition, keyspace.n).group === placement.group ? group : others).push(row);
       }
-      if (!this.#replicatesTogether(group, keyspace, placement)) for (const row of group) this.#replicateAlone(row);
+      this.#spread(group);
       left = others;
     }
-    for (const row of left) this.#replicateAlone(row);
+    if (left.length > 0) this.#spread(left);
   }
 
-  #replicatesTogether(group: readonly LeftRow[], keyspace: KeyspaceRow, placement: Placement): boolean {
-    const { isPrimary, targets } = placement;
-    if (group.length < 2 || !isPrimary || targets.some(({ peer }) => peer?.putsTogether() === false)) return false;
-    const rows = new Map<string, RowPut>();
-    for (const { errand, object } of group) {
-      const { address } = errand;
-      const earlier = rows.get(address.name)?.made;
-      // The lead may answer in another order than it has written.
-      const made = earlier === undefined ? object : joinBytes(earlier, object);
-      rows.set(address.name, { address, context: undefined, written: NO_VALUES, made });
-    }
-    const ended = (failure: Failure | undefined): void => {
+  /** The rows succeed or fail together. */
+  #spread(group: readonly LeftRow[]): void {
+    const rows = group.length === 1 ? [madeRow(group[0].errand.address, group[0].object)] : joinedRows(group);
+    spread(this.#node, rows, { heldBy: this.lead.id }, (failure) => {
       for (const { errand, reply } of group) errand.replicated(reply, failure);
-    };
-    return putGroup(this.#node, keyspace, placement, [...rows.values()], ended, this.lead.id);
-  }
-
-  #replicateAlone(row: LeftRow): void {
-    new PutOperation(this.#node, row.errand.address, undefined, NO_VALUES, row, replicated)
-      .replicating(row.object)
-      .heldBy(this.lead.id)
-      .start();
+    });
   }
 }
 
-function replicated({ errand, reply }: LeftRow, failure: Failure | undefined, held: ObjectBytes | undefined): void {
-  errand.replicated(reply, failure, held);
+/** One row for each key. The lead may answer in another order than it has written. */
+function joinedRows(group: readonly LeftRow[]): RowPut[] {
+  const rows = new Map<string, RowPut>();
+  for (const { errand, object } of group) {
+    const { address } = errand;
+    const earlier = rows.get(address.name)?.made;
+    rows.set(address.name, madeRow(address, earlier === undefined ? object : joinBytes(earlier, object)));
+  }
+  return [...rows.values()];
 }
 
 /** Whether the elements of the collection under the key are open at its lead. */

@@ -20,11 +20,10 @@ import { isPrimary, leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import { GetOperation, type ReadDone, readAlone } from '../copies/get.js';
 import { GetsTogether } from '../copies/get-together.js';
-import { type PutElsewhere, PutOperation, type WriteDone } from '../copies/put.js';
 import { putAlone } from '../copies/put-alone.js';
-import { putKnown, putTogether } from '../copies/put-together.js';
-import type { RowPut } from '../copies/row-put.js';
-import type { ClientPut, Keys, LongRead, ModifyDone, PutsDone, RunTurn } from '../keys.js';
+import type { Policy, RowPut, SpreadDone } from '../copies/row-put.js';
+import { spread, spreadApart, spreadKnown } from '../copies/spread.js';
+import type { ClientPut, Keys, LongRead, ModifyDone, PutsDone, RunTurn, WriteDone } from '../keys.js';
 import { SharedOutcome } from '../outcome.js';
 import type { JointOperation, Lacked, Place } from '../transaction/joint-operation.js';
 import { eachOnce, type WantedKey } from '../transaction/taken.js';
@@ -36,11 +35,16 @@ import type { ForwardedReply, GetOrPut } from './forwarded.js';
 import { LastWrites } from './last-writes.js';
 import { isOpen } from './road.js';
 
-export class Session implements Keys, PutElsewhere {
+export class Session implements Keys {
   readonly #node: Coordination;
   readonly #changes: ClientChanges;
   readonly #order: ClientOrder<unknown>;
   readonly #lastWrites = new LastWrites();
+  /** Of plain puts. */
+  readonly #policy: Policy = {
+    reusesMemory: true,
+    elsewhere: (rows, storeFailure, done) => this.#putElsewhere(rows, storeFailure, done),
+  };
 
   constructor(node: Coordination) {
     this.#node = node;
@@ -152,10 +156,14 @@ export class Session implements Keys, PutElsewhere {
           return;
         }
       }
-      new PutOperation(this.#node, address, context, [written], state, done, this, keyspace).start();
+      this.#putHere({ address, context, written: [written] }, state, done);
     } else {
       this.#forwardPut(address, context, written, state, done);
     }
+  }
+
+  #putHere<T>(row: RowPut, state: T, done: WriteDone<T>): void {
+    spread(this.#node, [row], this.#policy, (failure, objects) => done(state, failure, objects[0]));
   }
 
   #putWaits<T>(
@@ -192,7 +200,7 @@ export class Session implements Keys, PutElsewhere {
   }
 
   /**
-   * Writes several rows, as `put` does one. Those that this node coordinates are written together (`put-together.ts`).
+   * Writes several rows, as `put` does one. Those that this node coordinates are written together (`spread.ts`).
    * `done` is called once all are written, or have failed, with the first failure.
    */
   putTogether(rows: readonly ClientPut[], done: PutsDone): void {
@@ -206,7 +214,7 @@ export class Session implements Keys, PutElsewhere {
     }
     ahead.fetch();
     const isFree = here.length === rows.length && this.#order.isEmpty && !this.#order.hasReads;
-    if (isFree && !this.#areTaken(rows) && putKnown(this.#node, here, done, this)) return;
+    if (isFree && !this.#areTaken(rows) && spreadKnown(this.#node, here, this.#policy, done)) return;
     void this.#putInTurn(rows, here, done);
   }
 
@@ -236,7 +244,7 @@ export class Session implements Keys, PutElsewhere {
     for (const { address, context, written } of apart) {
       within.put(address, context, written, undefined, (_state, failure) => ended(failure));
     }
-    if (together.length > 0) putTogether(this.#node, together, ended, within);
+    if (together.length > 0) spread(this.#node, together, within.#policy, ended);
   }
 
   /** Read-modify-write, at the lead of the key. */
@@ -321,18 +329,17 @@ export class Session implements Keys, PutElsewhere {
     return this.#lastWrites.all();
   }
 
-  /** For `PutOperation`: this node has written nothing of the put. Another node runs it, in its turn. */
-  putElsewhere(
-    address: Address,
-    context: VersionVector | undefined,
-    written: Written,
-    storeFailure: Failure,
-    done: (failure: Failure | undefined, object: ObjectBytes | undefined) => void,
-  ): void {
-    if (this.#order.waits(address, () => this.putElsewhere(address, context, written, storeFailure, done))) return;
+  /** This node has written nothing of the rows. Each tries again by itself, and then another node runs it, in its turn. */
+  #putElsewhere(rows: readonly RowPut[], storeFailure: Failure, done: SpreadDone): void {
+    if (rows.length > 1) {
+      spreadApart(this.#node, rows, this.#policy, done);
+      return;
+    }
+    const { address, context, written } = rows[0];
+    if (this.#order.waits(address, () => this.#putElsewhere(rows, storeFailure, done))) return;
     const asked = this.#node.hybridClock.next();
-    const request: GetOrPut = { kind: 'put', address, context, written, asked };
-    this.#forward(request, ({ failure, object }) => done(failure, object), storeFailure);
+    const request: GetOrPut = { kind: 'put', address, context, written: written[0], asked };
+    this.#forward(request, ({ failure, object }) => done(failure, object ? [object] : []), storeFailure);
   }
 
   /** `storeFailure`: why this node can't coordinate, although it should. */

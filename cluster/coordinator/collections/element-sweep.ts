@@ -21,8 +21,8 @@ import { waits } from '../../version/rows-ahead.js';
 import { isLead } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import { GetOperation } from '../copies/get.js';
-import { putTogether } from '../copies/put-together.js';
 import type { RowPut } from '../copies/row-put.js';
+import { spread } from '../copies/spread.js';
 import { AskedCommands } from '../leading/asked.js';
 import { DELETED, hiddenBy } from './element-rows.js';
 import {
@@ -98,7 +98,7 @@ export class ElementSweep extends BackgroundLoop {
       // What comes in meanwhile stays.
       return [{ address, context: decodeObject(object).clock, written: [DELETED] }];
     });
-    if (rows.length > 0) await new Promise((resolve) => putTogether(this.#node, rows, resolve));
+    if (rows.length > 0) await new Promise((resolve) => spread(this.#node, rows, {}, resolve));
   }
 
   /** Deletes the rows of collections that were just deleted. */
@@ -213,7 +213,7 @@ export class ElementSweep extends BackgroundLoop {
           unknown === undefined
             ? over.flatMap((address) => without(isOver, address, node.replica.peek(address), true))
             : some.flatMap(({ name, object }) => without(isOver, owner.element(name), object, false));
-        putTogether(node, rows, resolve);
+        spread(node, rows, {}, resolve);
       });
     });
     if (failure !== undefined) return this.#giveUp(owner);

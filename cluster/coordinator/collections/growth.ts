@@ -25,8 +25,8 @@ import { COLLECTION, LARGE } from '../../version/kinds.js';
 import { encodeHead, type LargeHead } from '../../version/large-collection.js';
 import { type Dot, hasSeen, isLive, joinClocks, type VersionVector } from '../../version/object.js';
 import type { Coordination } from '../coordination.js';
-import { putTogether } from '../copies/put-together.js';
 import type { RowPut } from '../copies/row-put.js';
+import { spread } from '../copies/spread.js';
 import { encodeSuccessor } from '../copies/successor.js';
 import { rowsOf } from './element-rows.js';
 import { ROWS_AT_ONCE, SPREAD_US_MAX } from './limits.js';
@@ -44,7 +44,7 @@ export interface Grown {
  * `written`: the collection, which the key has by now. `seen`: the newest writes of rows that are there already. Resolves to undefined if the
  * key has something else, or the database was flushed meanwhile. Only for whoever has the key's turn.
  */
-export async function spread(
+export async function giveRows(
   node: Coordination,
   address: Address,
   written: Written,
@@ -115,7 +115,7 @@ function known({ replica }: Coordination, addresses: readonly Address[]): Promis
 }
 
 function put(node: Coordination, rows: readonly RowPut[]): Promise<Failure | undefined> {
-  return new Promise((resolve) => putTogether(node, rows, resolve));
+  return new Promise((resolve) => spread(node, rows, {}, resolve));
 }
 
 /**

@@ -9,7 +9,7 @@ import { newerDotFirst } from '../../version/object.js';
 import type { Coordination } from '../coordination.js';
 import { isSame } from './agreement.js';
 import { byName } from './element-runs.js';
-import { type Grown, spread } from './growth.js';
+import { type Grown, giveRows } from './growth.js';
 import { GROWN_ELEMENTS_MAX, GROWN_KEPT_MAX } from './limits.js';
 
 export class LatelyGrown {
@@ -22,7 +22,7 @@ export class LatelyGrown {
   }
 
   /** Gives each element of a collection that has become large a row, and then the key another head. */
-  async spread(address: Address, written: Written): Promise<void> {
+  async giveRows(address: Address, written: Written): Promise<void> {
     const { elements } = this.#node.replica;
     try {
       // What a deleted collection has left under the key has to be hidden.
@@ -31,7 +31,7 @@ export class LatelyGrown {
       if (error instanceof StoreError) return;
       throw error;
     }
-    const grown = await spread(this.#node, address, written, elements.clock(address));
+    const grown = await giveRows(this.#node, address, written, elements.clock(address));
     if (grown === undefined || 'code' in grown || grown.elements.length > GROWN_ELEMENTS_MAX) return;
     elements.hide(address, decodeHead(grown.head).hidden);
     const summary = elements.knownSummary(address);

@@ -1,3 +1,4 @@
+/** When a write is safe enough: what each replica has to do, and how many have to. */
 import type { KeyspaceRow } from '../../keyspaces/keyspaces.js';
 import { BUFFER, type Durability, FSYNC, LOG } from '../../replica/replica.js';
 
@@ -20,4 +21,36 @@ const PLANS: Readonly<Record<KeyspaceRow['durability'], DurabilityPlan>> = {
 /** The plan of a keyspace. */
 export function durabilityPlan(keyspace: KeyspaceRow): DurabilityPlan {
   return PLANS[keyspace.durability];
+}
+
+/** What the acknowledgements of a put so far mean. */
+export const ENOUGH = 0;
+export const NOT_YET = 1;
+/** W acknowledgements can no longer be reached. */
+export const TOO_FEW = 2;
+
+/**
+ * HOT PATH. A put ends when W have acknowledged, and one more for each receiver and each holder that retires which could be reached
+ * when it was sent (see `placement.ts`), or as soon as that can't be any more.
+ *
+ * @param w of the keyspace, no larger than there are primaries
+ * @param sloppy whether receivers and retiring holders count towards W, as fallbacks do
+ * @param acknowledged by primaries, and by those that stand in for them
+ * @param beside by receivers and retiring holders
+ * @param reachableBeside how many of these could be reached
+ * @param outstanding answers that are to come
+ */
+export function putVerdict(
+  w: number,
+  sloppy: boolean,
+  acknowledged: number,
+  beside: number,
+  reachableBeside: number,
+  outstanding: number,
+): typeof ENOUGH | typeof NOT_YET | typeof TOO_FEW {
+  const all = acknowledged + beside;
+  const counted = sloppy ? all : acknowledged;
+  const wanted = w + reachableBeside;
+  if (counted >= w && (all >= wanted || all + outstanding < wanted)) return ENOUGH;
+  return counted + outstanding < w || outstanding === 0 ? TOO_FEW : NOT_YET;
 }

@@ -7,8 +7,8 @@ import { isPlainReplacement } from './successor.js';
 
 /**
  * HOT PATH. A put without a context that ends within this call. That works if this node is the only one with the key,
- * has it in memory, and may acknowledge at once. Returns the new record. Undefined: nothing was written, and a
- * `PutOperation` is needed. It takes less than a microsecond, and is recorded as such.
+ * has it in memory, and may acknowledge at once. Returns the new record. Undefined: nothing was written, and
+ * `spread` is needed. It takes less than a microsecond, and is recorded as such.
  */
 export function putAlone(
   node: Coordination,

@@ -1,6 +1,6 @@
 /**
- * HOT PATH. What all writes of a coordinator have in common (Dynamo §4.5): the own replica takes the objects, the other
- * primaries are sent them, and the write ends when W have acknowledged.
+ * HOT PATH. One write of one row, or of a group of rows (Dynamo §4.5): the own replica takes the objects, the other
+ * primaries are sent them, and the write ends when W have acknowledged. It is its own callback everywhere.
  *
  * A primary that can't be reached or fails before that is stood in for by the next reachable node of the preference list,
  * which keeps a hint (Dynamo §4.6, sloppy quorum). Where no such node is left, the coordinator keeps the hint.
@@ -11,42 +11,38 @@
  */
 import type { Failure } from '../../failure.js';
 import type { KeyspaceRow } from '../../keyspaces/keyspaces.js';
-import { FSYNC, REFUSED, STORED, type StoreAnswer, type WriteWaiter } from '../../replica/replica.js';
+import { FSYNC, type LoadWaiter, REFUSED, STORED, type StoreAnswer, type WriteWaiter } from '../../replica/replica.js';
 import type { NodeId } from '../../ring/ring.js';
 import { AS_LEAD } from '../../wire/limits.js';
 import type { Peer, ReplyHandler } from '../../wire/peer.js';
 import { knowsLeads, VERSION_MIN } from '../../wire/versions.js';
-import { isPast, NEVER_US } from '../asking/forward-stamp.js';
+import { isPast } from '../asking/forward-stamp.js';
 import type { Coordination } from '../coordination.js';
 import { beforeWriting, ofPart } from '../outcome.js';
 import type { Placement } from '../placement.js';
 import { countReachable, isReachable } from '../target.js';
-import { type DurabilityPlan, durabilityPlan } from './durability.js';
+import { type DurabilityPlan, durabilityPlan, ENOUGH, putVerdict, TOO_FEW } from './durability.js';
 import { PUT_NOT_LED, PUT_STORE_FAILED, PUT_STORED, PUT_STORED_WITH_MORE } from './put-status.js';
-import { ENOUGH, putVerdict, TOO_FEW } from './put-verdict.js';
+import type { Policy, RowPut, SpreadDone } from './row-put.js';
 import { ownStandInFor, StandIns } from './stand-ins.js';
 import { SyncElsewhere } from './sync-elsewhere.js';
 import type { WriteAge } from './writes-under-way.js';
+import { FLUSHED, NOT_IN_MEMORY, WrittenObjects } from './written-objects.js';
 
-export abstract class QuorumWrite implements ReplyHandler, WriteWaiter {
-  protected readonly node: Coordination;
-  protected readonly keyspace: KeyspaceRow;
-  protected readonly plan: DurabilityPlan;
-  protected placement: Placement;
-  /** Bytes of all written values. */
-  protected valueBytes = 0;
+export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
+  readonly #node: Coordination;
+  readonly #rows: readonly RowPut[];
+  readonly #keyspace: KeyspaceRow;
+  readonly #policy: Policy;
+  readonly #done: SpreadDone;
+  readonly #plan: DurabilityPlan;
+  readonly #objects: WrittenObjects;
+  #placement: Placement;
   /** Answers that are to come. */
-  protected outstanding = 0;
+  #outstanding = 0;
   /** Whether the own replica took the objects, so that the others were sent them. */
-  protected sent = false;
-  /** Whether the others are sent the objects even if the own replica refuses them. Only for objects that are final. */
-  protected isDue = false;
-  /** Whether the others are not sent them, and the own acknowledgement is enough. */
-  protected isOnlyHere = false;
-  /** Whether this node writes as the lead of the keys: it has read them, and nobody may have taken its place since. */
-  #isAsLead = false;
+  #sent = false;
   readonly #startedUs: number;
-  #notAfterUs = NEVER_US;
   /** How many primaries hold the object and nothing beside it, as far as they say. */
   #agreeing = 1;
   /** Whether this counts among the writes under way. */
@@ -74,29 +70,44 @@ export abstract class QuorumWrite implements ReplyHandler, WriteWaiter {
   #standIns: StandIns | undefined;
   #finished = false;
 
-  constructor(node: Coordination, keyspace: KeyspaceRow, placement: Placement) {
-    this.node = node;
-    this.keyspace = keyspace;
-    this.placement = placement;
-    this.plan = durabilityPlan(keyspace);
+  /** Several rows must be a group whose nodes all take them in one step. */
+  constructor(
+    node: Coordination,
+    rows: readonly RowPut[],
+    keyspace: KeyspaceRow,
+    placement: Placement,
+    policy: Policy,
+    done: SpreadDone,
+  ) {
+    this.#node = node;
+    this.#rows = rows;
+    this.#keyspace = keyspace;
+    this.#placement = placement;
+    this.#policy = policy;
+    this.#done = done;
+    this.#plan = durabilityPlan(keyspace);
+    this.#objects = new WrittenObjects(node, rows, policy);
     this.#startedUs = node.world.clock.monotonicUs();
   }
 
-  /** No write may begin after this time on the monotonic clock. */
-  notAfter(us: number): this {
-    this.#notAfterUs = us;
-    return this;
+  /** Returns false if nothing has happened, because a key is not in memory. */
+  start(): boolean {
+    return this.#write(undefined);
   }
 
-  /** The others refuse it if they know that this node leads no keys any more. */
-  asLead(): this {
-    this.#isAsLead = true;
-    return this;
+  /** For one row, after `start` has returned false. Writes of one key that wait so keep their order. */
+  startWhenLoaded(): void {
+    this.#enterRoom();
+    this.#node.replica.load(this.#rows[0].address, this);
   }
 
-  /** For a write that compares: whether a read of R replicas before it would have found no more than this node has. */
-  get isAgreed(): boolean {
-    return this.#agreeing >= Math.min(this.keyspace.r, this.placement.n);
+  loaded(failure: Failure | undefined): void {
+    if (failure !== undefined && !this.#replacesDamage(failure)) {
+      this.#finish(failure);
+      return;
+    }
+    this.#placement = this.#node.routes.placement(this.#rows[0].address.partition, this.#keyspace.n);
+    this.#write(null);
   }
 
   stored(failure: Failure | undefined): void {
@@ -122,6 +133,7 @@ export abstract class QuorumWrite implements ReplyHandler, WriteWaiter {
   }
 
   failed(peer: Peer, reason: 'unreachable' | 'timeout' | 'refused'): void {
+    this.#objects.mayBeUnderWay();
     this.#missed(peer.id, reason !== 'refused');
   }
 
@@ -133,51 +145,69 @@ export abstract class QuorumWrite implements ReplyHandler, WriteWaiter {
     throw new Error('a put was answered as a forwarded request');
   }
 
+  /** As `start`. `unknown`: what a key that is not in memory counts as. */
+  #write(unknown: null | undefined): boolean {
+    if (!this.#mayWrite()) return true;
+    const obstacle = this.#objects.make(unknown, this.#placement.isPrimary);
+    if (obstacle === NOT_IN_MEMORY) return false;
+    if (obstacle !== undefined) {
+      this.#finish(obstacle === FLUSHED ? undefined : obstacle);
+      return true;
+    }
+    const answer = this.#objects.writeHere(this.#plan.local, this);
+    if (answer === undefined) return false;
+    this.#enterRoom();
+    this.#wroteHere(answer);
+    return true;
+  }
+
+  /** No other node can tell what is damaged here, and the put replaces whatever it was: else nobody could write the key any more. */
+  #replacesDamage(failure: Failure): boolean {
+    const isDamage = failure.code === 'StoreFailed' && failure.isDamage === true;
+    const replaces = isDamage && this.#rows[0].context === undefined && this.#placement.targets.length === 1;
+    // This actor may have written what is lost.
+    if (replaces) this.#node.identity.objectsLeave();
+    return replaces;
+  }
+
   /** One refusal is enough: whoever leads the keys now may have read them already. */
   #refusedAsLead(): void {
     this.#answered();
     const answered = this.#acknowledged + this.#acknowledgedBeside;
     const isLedElsewhere = true;
-    if (this.#finished) this.settledBehind();
-    else this.finish({ code: 'WriteQuorumNotMet', answered, needed: this.#w, attempted: true, isLedElsewhere });
+    if (this.#finished) this.#settledBehind();
+    else this.#finish({ code: 'WriteQuorumNotMet', answered, needed: this.#w, attempted: true, isLedElsewhere });
   }
 
   /** What a peer hears of the durability, and of who writes. */
-  protected safetyFor(peer: Peer): number {
-    return this.#isAsLead && knowsLeads(peer.version() ?? VERSION_MIN) ? this.plan.remote | AS_LEAD : this.plan.remote;
+  #safetyFor(peer: Peer): number {
+    const { remote } = this.#plan;
+    return this.#policy.asLead === true && knowsLeads(peer.version() ?? VERSION_MIN) ? remote | AS_LEAD : remote;
   }
 
-  /** Sends the objects to a peer, for itself. */
-  protected abstract sendTo(peer: Peer, handler: ReplyHandler, safety: number): void;
-  /** Sends the objects to a peer that stands in for `primary`. */
-  protected abstract sendInstead(peer: Peer, primary: NodeId): void;
-  /** Keeps hints for a node that has missed the objects. */
-  protected abstract noteMissed(target: NodeId): void;
-  /** As `noteMissed`, for a node for which this one stands in. Returns how many answers will come through `stored`. */
-  protected abstract keepHints(target: NodeId): number;
-  /** Called once, with the result for whoever asked for this. */
-  protected abstract ended(failure: Failure | undefined): void;
-  /** The own store has failed, and nothing was sent. Returns whether another node runs this; then nothing has ended. */
-  protected abstract goesElsewhere(failure: Failure): boolean;
-  /** Something has been answered, or given up, behind the end. */
-  protected settledBehind(): void {}
-
   /** The write counts among those under way. */
-  protected begins(valueBytes: number): void {
-    this.valueBytes = valueBytes;
-    this.node.writes.begin(valueBytes);
+  #enterRoom(): void {
+    if (this.#inRoom) return;
     this.#inRoom = true;
+    this.#node.counters.coordinated_puts += this.#rows.length;
+    this.#node.writes.begin(this.#objects.valueBytes);
+  }
+
+  /** Something has been answered, or given up, behind the end. */
+  #settledBehind(): void {
+    if (this.#outstanding === 0) this.#objects.release();
   }
 
   /** Whether enough nodes can be reached, and it is not too late. If not, the write has ended. */
-  protected mayWrite(): boolean {
-    const { sloppy } = this.keyspace;
-    const { targets, n, isPrimary, isOwn } = this.placement;
+  #mayWrite(): boolean {
+    const { sloppy } = this.#keyspace;
+    const { targets, n, isPrimary, isOwn } = this.#placement;
     const w = this.#w;
     const primaries = countReachable(targets, 0, n);
     const reachable = primaries < w && sloppy ? countReachable(targets, 0, targets.length) : primaries;
-    if (reachable < w || isPast(this.#notAfterUs, this.node)) {
-      this.finish({ code: 'WriteQuorumNotMet', answered: reachable < w ? reachable : 0, needed: w, attempted: false });
+    const { notAfterUs } = this.#policy;
+    if (reachable < w || (notAfterUs !== undefined && isPast(notAfterUs, this.#node))) {
+      this.#finish({ code: 'WriteQuorumNotMet', answered: reachable < w ? reachable : 0, needed: w, attempted: false });
       return false;
     }
     this.#allReachable = primaries === n;
@@ -189,47 +219,56 @@ export abstract class QuorumWrite implements ReplyHandler, WriteWaiter {
   }
 
   /** The own replica has answered so. The others are sent the objects, unless it has refused them. */
-  protected wroteHere(status: StoreAnswer): void {
-    this.outstanding = 1;
+  #wroteHere(status: StoreAnswer): void {
+    this.#outstanding = 1;
     // If the own replica has refused the objects, no other node may have them. This actor's next dot for the key would
     // claim to have seen this one, and merges would drop it.
-    if (status !== REFUSED || this.isDue) {
+    if (status !== REFUSED || this.#policy.isDue === true) {
       // The own copy counts once the hints are as safe as the objects.
-      if (this.#ownFor !== undefined) this.#localWaits += this.keepHints(this.#ownFor);
+      if (this.#ownFor !== undefined) this.#localWaits += this.#objects.keepHints(this.#ownFor, this.#plan.local, this);
       this.#send();
     }
     if (status === STORED) this.stored(undefined);
   }
 
-  protected finish(failure: Failure | undefined): void {
+  #finish(failure: Failure | undefined): void {
     this.#finished = true;
-    if (this.#age !== undefined) this.node.writes.isAnswered(this.#age);
+    // A write that is refused before it begins counts too.
+    if (!this.#inRoom) this.#node.counters.coordinated_puts += this.#rows.length;
+    if (this.#age !== undefined) this.#node.writes.isAnswered(this.#age);
     this.#age = undefined;
-    const nowUs = this.node.world.clock.monotonicUs();
+    const nowUs = this.#node.world.clock.monotonicUs();
     const us = nowUs - this.#startedUs;
-    this.node.writes.took(us, nowUs);
+    this.#node.writes.took(us, nowUs);
     this.#leaveRoom();
-    if (failure?.code === 'StoreFailed' && !this.sent && this.goesElsewhere(failure)) return;
-    if (failure?.code === 'WriteQuorumNotMet') this.node.counters.write_quorum_failures++;
-    this.node.putLatency.record(us);
-    this.ended(failure && (this.sent ? ofPart(failure) : beforeWriting(failure)));
-    this.settledBehind();
+    if (failure?.code === 'StoreFailed' && !this.#sent && this.#policy.elsewhere !== undefined) {
+      this.#policy.elsewhere(this.#rows, failure, this.#done);
+      return;
+    }
+    if (failure?.code === 'WriteQuorumNotMet') this.#node.counters.write_quorum_failures++;
+    this.#node.putLatency.record(us);
+    const isAgreed = this.#agreeing >= Math.min(this.#keyspace.r, this.#placement.n);
+    if (this.#sent) this.#done(failure && ofPart(failure), this.#objects.all, isAgreed);
+    else this.#done(failure && beforeWriting(failure), [], false);
+    this.#settledBehind();
   }
 
   #send(): void {
-    this.sent = true;
-    this.#age = this.node.writes.awaits();
-    if (this.isOnlyHere) return;
-    const { targets, n, written, isOwn } = this.placement;
+    this.#sent = true;
+    this.#age = this.#node.writes.awaits();
+    const { onlyHere, heldBy, compares } = this.#policy;
+    if (onlyHere === true) return;
+    const { targets, n, written, isOwn } = this.#placement;
     // All are counted before the first is asked, because a peer may answer during the call.
-    this.outstanding = isOwn ? written : written + 1;
+    this.#outstanding = isOwn ? written : written + 1;
     if (written > n) this.#reachableBeside = countReachable(targets, n, written);
     for (let place = 0; place < written; place++) {
       const target = targets[place];
       if (target?.peer === undefined) continue;
-      if ((place < n && this.#allReachable) || target.peer.reachable())
-        this.sendTo(target.peer, this, this.safetyFor(target.peer));
-      else this.#missed(target.id, true);
+      const { id, peer } = target;
+      if (!((place < n && this.#allReachable) || peer.reachable())) this.#missed(id, true);
+      else if (id === heldBy) this.putReplied(peer, PUT_STORED);
+      else this.#objects.send(peer, this, this.#safetyFor(peer), compares === true);
     }
   }
 
@@ -240,69 +279,70 @@ export abstract class QuorumWrite implements ReplyHandler, WriteWaiter {
   #missed(id: NodeId, failed: boolean): void {
     const primary = this.#standIns?.meantFor(id) ?? id;
     if (primary !== this.#ownFor && !this.#isReceiver(primary)) {
-      const needed = !this.#isBeside(primary) && (failed || this.#acknowledged + this.outstanding - 1 < this.#w);
-      if (needed && !this.#finished && this.keyspace.sloppy && this.#standIn(primary)) return;
+      const needed = !this.#isBeside(primary) && (failed || this.#acknowledged + this.#outstanding - 1 < this.#w);
+      if (needed && !this.#finished && this.#keyspace.sloppy && this.#standIn(primary)) return;
       // Hints are only for nodes that are down. Anti-entropy brings a slow node what it missed. A retiring holder still
       // says that it holds the key, and becomes a primary at once if the ring wants it again. A receiver makes sure
       // that it has everything.
-      if (this.#isDown(primary)) this.noteMissed(primary);
+      if (this.#isDown(primary)) for (const { address } of this.#rows) this.#node.hints.note(primary, address);
     }
     this.#count(false);
   }
 
   #standIn(primary: NodeId): boolean {
-    this.#standIns ??= new StandIns(this.placement);
+    this.#standIns ??= new StandIns(this.#placement);
     const peer = this.#standIns.take(primary);
     if (peer === undefined) return false;
-    this.node.counters.stand_ins++;
-    this.sendInstead(peer, primary);
+    this.#node.counters.stand_ins++;
+    this.#objects.sendInstead(peer, this, this.#safetyFor(peer), primary);
     return true;
   }
 
   /** Whether the node is sent the objects only because the partition moves, not as a primary or a stand-in. */
   #isBeside(id: NodeId): boolean {
-    const { targets, n, written } = this.placement;
+    const { targets, n, written } = this.#placement;
     for (let place = n; place < written; place++) if (targets[place]?.id === id) return true;
     return false;
   }
 
   #isReceiver(id: NodeId): boolean {
-    const { targets, n, receivers } = this.placement;
+    const { targets, n, receivers } = this.#placement;
     for (let place = n; place < n + receivers; place++) if (targets[place]?.id === id) return true;
     return false;
   }
 
   #isDown(id: NodeId): boolean {
-    const target = this.placement.targets.find((candidate) => candidate.id === id);
+    const target = this.#placement.targets.find((candidate) => candidate.id === id);
     return target !== undefined && !isReachable(target);
   }
 
   /** The own store can't keep the objects, but others can. */
   #failedHere(failure: Failure): void {
-    if (!this.sent) {
-      if (!this.#finished) this.finish(failure);
+    if (!this.#sent) {
+      if (!this.#finished) this.#finish(failure);
       return;
     }
-    if (this.plan.localRequired && !this.#finished) this.#syncElsewhere(failure);
-    const { targets, ownPlace } = this.placement;
+    if (this.#plan.localRequired && !this.#finished) this.#syncElsewhere(failure);
+    const { targets, ownPlace } = this.#placement;
     const own = targets[ownPlace];
     if (own === undefined || this.#ownFor !== undefined) this.#count(false);
     else this.#missed(own.id, true);
   }
 
   #syncElsewhere(failure: Failure): void {
-    const { targets, written } = this.placement;
+    const { targets, written } = this.#placement;
     const holders = targets.flatMap(({ id, peer }, place) =>
       peer?.reachable() === true && (place < written || this.#standIns?.has(id)) ? [peer] : [],
     );
     // The put waits for it as for an answer, but it does not count towards W.
-    this.outstanding++;
+    this.#outstanding++;
+    this.#objects.mayBeUnderWay();
     new SyncElsewhere(
       holders,
-      (peer, handler) => this.sendTo(peer, handler, FSYNC),
+      (peer, handler) => this.#objects.send(peer, handler, FSYNC, false),
       (synced) => {
         this.#requiredSafe = synced;
-        if (!synced && !this.#finished) this.finish(failure);
+        if (!synced && !this.#finished) this.#finish(failure);
         this.#count(false);
       },
     ).start();
@@ -316,7 +356,7 @@ export abstract class QuorumWrite implements ReplyHandler, WriteWaiter {
 
   /** One of the nodes that were sent the objects has answered, or is given up. */
   #answered(): void {
-    this.outstanding--;
+    this.#outstanding--;
     this.#leaveRoom();
   }
 
@@ -327,14 +367,14 @@ export abstract class QuorumWrite implements ReplyHandler, WriteWaiter {
   #leaveRoom(): void {
     if (!this.#inRoom || !this.#finished) return;
     const own = this.#localWaits > 0 && this.#localFailure === undefined ? 1 : 0;
-    if (this.sent && this.outstanding > own) return;
+    if (this.#sent && this.#outstanding > own) return;
     this.#inRoom = false;
-    this.node.writes.end(this.valueBytes);
+    this.#node.writes.end(this.#objects.valueBytes);
   }
 
   /** The own copy of a fallback does not count if all primaries can be reached, because no later quorum includes it. */
   #countOwn(): void {
-    const { isPrimary, isOwn } = this.placement;
+    const { isPrimary, isOwn } = this.#placement;
     if (isOwn && !isPrimary) this.#countBeside();
     else this.#count(isPrimary || this.#standsIn);
   }
@@ -347,28 +387,28 @@ export abstract class QuorumWrite implements ReplyHandler, WriteWaiter {
 
   #settle(): void {
     if (this.#finished) {
-      this.settledBehind();
+      this.#settledBehind();
       return;
     }
     const w = this.#w;
     const verdict = putVerdict(
-      this.isOnlyHere ? 1 : w,
-      this.keyspace.sloppy,
+      this.#policy.onlyHere === true ? 1 : w,
+      this.#keyspace.sloppy,
       this.#acknowledged,
       this.#acknowledgedBeside,
       this.#reachableBeside,
-      this.outstanding,
+      this.#outstanding,
     );
-    if (verdict === ENOUGH && (this.#requiredSafe || !this.plan.localRequired)) this.finish(undefined);
-    else if (verdict === TOO_FEW || this.outstanding === 0) {
+    if (verdict === ENOUGH && (this.#requiredSafe || !this.#plan.localRequired)) this.#finish(undefined);
+    else if (verdict === TOO_FEW || this.#outstanding === 0) {
       const answered = this.#acknowledged + this.#acknowledgedBeside;
       // The failure of the own store says more than the number of answers.
-      this.finish(this.#localFailure ?? { code: 'WriteQuorumNotMet', answered, needed: w, attempted: true });
+      this.#finish(this.#localFailure ?? { code: 'WriteQuorumNotMet', answered, needed: w, attempted: true });
     }
   }
 
   /** The W of the keyspace, but at most the number of primaries. */
   get #w(): number {
-    return Math.min(this.keyspace.w, this.placement.n);
+    return Math.min(this.#keyspace.w, this.#placement.n);
   }
 }

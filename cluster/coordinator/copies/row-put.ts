@@ -1,9 +1,12 @@
+/** What `spread` is given, and what it answers. */
+import type { Failure } from '../../failure.js';
 import type { Address } from '../../ring/address.js';
+import type { NodeId } from '../../ring/ring.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { Written } from '../../version/encoded.js';
 import type { VersionVector } from '../../version/object.js';
 
-/** One row of a write of several (`put-together.ts`). */
+/** One row of a write. */
 export interface RowPut {
   readonly address: Address;
   /** What the writer has seen. Undefined: all that the coordinator has. */
@@ -12,8 +15,39 @@ export interface RowPut {
   readonly written: readonly Written[];
   /** If given, no new value is written, but this object, which is final, is merged into what the replicas hold. */
   readonly made?: ObjectBytes | undefined;
-  /** Others get that object even if this node has no room for it. Whoever says so has this node mint under a new actor then. */
+  /** What a quorum holds. It is joined with this node's object first, which must be in memory. */
+  readonly base?: ObjectBytes | null;
+  /** See `ChangeOutcome.datedBackUs`. */
+  readonly datedBackUs?: number | undefined;
+}
+
+/** How rows are written, beside what their keyspaces say. */
+export interface Policy {
+  /** This node writes as the lead of the keys. A replica that knows of another lead refuses them. */
+  readonly asLead?: boolean;
+  /** Others get the `made` objects even if this node has no room for them. Whoever says so has this node mint under a new actor then. */
   readonly isDue?: boolean;
-  /** This node writes it as the lead of the key: one that knows of another lead refuses it. */
-  readonly isLed?: boolean;
+  /** This primary has the `made` objects already. It counts as if it had acknowledged. */
+  readonly heldBy?: NodeId;
+  /** Only the own replica is written. Whoever hears of the end sends the objects to the others. */
+  readonly onlyHere?: boolean;
+  /** For one row: asks the others whether they hold more than this node. All must be primaries that `comparesPuts`. */
+  readonly compares?: boolean;
+  /** No write may begin after this time on the monotonic clock. */
+  readonly notAfterUs?: number;
+  /** `done` reads the objects only during its call. So the memory of a long one is used again. */
+  readonly reusesMemory?: boolean;
+  /** Takes over rows if the own store has failed before anything was sent. Without it, that is the failure of the write. */
+  readonly elsewhere?: (rows: readonly RowPut[], storeFailure: Failure, done: SpreadDone) => void;
+}
+
+/**
+ * `objects`: what the coordinator holds now of each row, in their order. After a failure some may be missing. `isAgreed`, for a
+ * write that `compares`: a read of R replicas before it would have found no more than this node had.
+ */
+export type SpreadDone = (failure: Failure | undefined, objects: readonly ObjectBytes[], isAgreed?: boolean) => void;
+
+/** A row that merges `made`, which is final, into what the replicas hold. */
+export function madeRow(address: Address, made: ObjectBytes): RowPut {
+  return { address, context: undefined, written: [], made };
 }

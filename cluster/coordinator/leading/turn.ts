@@ -31,7 +31,8 @@ import { AGREE_TRIES_MAX, COMMANDS_A_TURN_MAX, OBJECT_ANSWERED_MAX, OPENING_MS }
 import { runOnLarge, runOnReady } from '../collections/turn-on-large.js';
 import type { Coordination } from '../coordination.js';
 import { GetOperation } from '../copies/get.js';
-import { PutOperation } from '../copies/put.js';
+import type { RowPut } from '../copies/row-put.js';
+import { spread } from '../copies/spread.js';
 import { beforeWriting, lacksRoom, ofPart } from '../outcome.js';
 import type { Placement } from '../placement.js';
 import { firstReachable } from '../target.js';
@@ -168,8 +169,10 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
   #writesAlone(local: ObjectBytes | null): boolean {
     const view = this.#viewUnread(local);
     if (view === undefined) return false;
-    const put = this.#putOf(view, (_turn, failure, object) => this.wrote(failure, object, put.isAgreed));
-    put.comparing().start();
+    const policy = { asLead: true, compares: true, reusesMemory: true };
+    spread(this.node, [this.#rowOf(view, null)], policy, (failure, objects, isAgreed) =>
+      this.wrote(failure, objects[0], isAgreed === true),
+    );
     return true;
   }
 
@@ -208,7 +211,7 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
     }
     const written = this.#unread?.written;
     this.answer(failure, object);
-    if (failure === undefined && written !== undefined && isLarge(this.node, written)) void this.#spread(written);
+    if (failure === undefined && written !== undefined && isLarge(this.node, written)) void this.#giveRows(written);
     else this.leave();
   }
 
@@ -339,7 +342,7 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
       return;
     }
     // The own replica has the new object then, and every further read here includes it. So the next turn may begin.
-    if (this.#writes(view, asked) && written !== undefined && isLarge(this.node, written)) void this.#spread(written);
+    if (this.#writes(view, asked) && written !== undefined && isLarge(this.node, written)) void this.#giveRows(written);
     else this.leave();
   }
 
@@ -355,9 +358,10 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
     if (written?.tombstone === true && object !== null && newestKind(object) === LARGE) node.remains.add(address);
     // Who has asked alone, and has seen the key, writes it to the others: so this node has to talk to none of them.
     const isLeft = this.#isLeft(asked, written);
-    const put = this.#putOf(view, (_turn, failure, held) => this.#tell(asked, failure, held, isLeft && !failure));
-    if (isLeft) put.onlyHere();
-    put.startOver(object);
+    const policy = { asLead: true, onlyHere: isLeft, reusesMemory: true };
+    spread(node, [this.#rowOf(view, object)], policy, (failure, objects) =>
+      this.#tell(asked, failure, objects[0], isLeft && !failure),
+    );
     return true;
   }
 
@@ -367,13 +371,9 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
     return written !== undefined && written.value.length <= OBJECT_ANSWERED_MAX && !isLarge(this.node, written);
   }
 
-  #putOf(
-    { context, datedBackUs, isMade, object, written }: KeyView,
-    done: (turn: this, failure: Failure | undefined, object: ObjectBytes | undefined) => void,
-  ): PutOperation<this> {
-    const put = new PutOperation(this.node, this.address, context, written ?? [], this, done);
-    if (written === undefined && isMade && object !== null) put.replicating(object);
-    return put.datedBack(datedBackUs).asLead();
+  #rowOf({ context, datedBackUs, isMade, object, written }: KeyView, base: ObjectBytes | null): RowPut {
+    const made = written === undefined && isMade ? (object ?? undefined) : undefined;
+    return { address: this.address, context, written: written ?? [], made, base, datedBackUs };
   }
 
   /** Whether this node, which holds nothing of the key, can't know that the key does not exist. */
@@ -399,9 +399,9 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
   }
 
   /** Gives each element a row. If that takes long, other nodes do not wait for it, but ask again. */
-  async #spread(written: Written): Promise<void> {
+  async #giveRows(written: Written): Promise<void> {
     const limit = this.node.world.timers.after(OPENING_MS, () => this.#turns.takesLong(this.address));
-    await this.large.grown.spread(this.address, written);
+    await this.large.grown.giveRows(this.address, written);
     limit.stop();
     this.leave();
   }

@@ -127,7 +127,7 @@ export class Turns implements RunsTurns {
       // Others have had their turn meanwhile.
       if (held && hasTooMany(this.#nodeOf(), held)) {
         const [newest] = decodeObject(Buffer.from(held)).siblings;
-        if (newest !== undefined) await this.#collections().grown.spread(address, newest);
+        if (newest !== undefined) await this.#collections().grown.giveRows(address, newest);
       }
       limit.stop();
       this.isOver(address);

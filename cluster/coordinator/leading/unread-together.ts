@@ -13,9 +13,9 @@ import type { ObjectBytes } from '../../version/codec.js';
 import type { Peer, ReplyHandler } from '../../wire/peer.js';
 import type { Coordination } from '../coordination.js';
 import type { Hedgeable } from '../copies/hedge.js';
-import { putLed } from '../copies/put-together.js';
 import { nextPrimary } from '../copies/replica-choice.js';
 import { encodeSameQuestion, isSame } from '../copies/same-versions.js';
+import { spreadKnown } from '../copies/spread.js';
 import type { Placement } from '../placement.js';
 import type { GathersUnread, UnreadRow, WritesUnread } from './writes-unread.js';
 
@@ -104,7 +104,7 @@ class Step implements ReplyHandler, Hedgeable {
       peer.query(this, encodeSameQuestion(rows));
       hedges.add(this, peer, nowUs);
     }
-    const isWritten = putLed(this.#node, this.#keyspace, this.#placement, rows, (failure, objects) => {
+    const isWritten = spreadKnown(this.#node, rows, { asLead: true }, (failure, objects) => {
       if (failure === undefined) {
         this.#objects = objects;
         this.#settle();

@@ -19,8 +19,7 @@ import { type CommandDone, commandChange, decodeAnswers, keyHeld } from '../chan
 import type { Applying } from '../changes/held.js';
 import type { Coordination } from '../coordination.js';
 import type { ReadDone } from '../copies/get.js';
-import type { WriteDone } from '../copies/put.js';
-import type { ClientPut, Keys, ModifyDone, PutsDone, RunTurn } from '../keys.js';
+import type { ClientPut, Keys, ModifyDone, PutsDone, RunTurn, WriteDone } from '../keys.js';
 import type { LentKey } from '../leading/runs-turns.js';
 import { isReachable } from '../target.js';
 import type { WantedKey } from './taken.js';

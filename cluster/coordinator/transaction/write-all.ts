@@ -7,9 +7,8 @@ import type { Failure } from '../../failure.js';
 import { joinBytes, newestLiveSibling } from '../../version/encoded.js';
 import { isPrimary } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import { PutOperation } from '../copies/put.js';
-import { areOneStep, putTogether } from '../copies/put-together.js';
-import type { RowPut } from '../copies/row-put.js';
+import { madeRow, type RowPut } from '../copies/row-put.js';
+import { areOneStep, spread } from '../copies/spread.js';
 import { isNothingDone, ofPart } from '../outcome.js';
 import { ANSWER_WITHIN_MS, WRITE_AGAIN_MS, WRITE_MS_MAX } from './limits.js';
 import type { ChangedKey } from './taken.js';
@@ -33,15 +32,9 @@ export function writeAll(
   const { clock, timers } = node.world;
   const isPart = extent === 'part';
   const beganUs = clock.monotonicUs();
-  const rows = changed.map(({ address, object }) => ({
-    address,
-    context: undefined,
-    written: [],
-    made: object,
-    isDue: isPart,
-    isLed: extent === 'led',
-  }));
+  const rows = changed.map(({ address, object }) => madeRow(address, object));
   const isHere = rows.every(({ address }) => isPrimary(node, address));
+  const policy = { isDue: isPart, asLead: isHere && extent === 'led' };
   const steps = isHere && areOneStep(node, rows) ? [rows] : inOrder(rows);
   let isAnswered = false;
   const answer: Done = (failure) => {
@@ -82,8 +75,7 @@ export function writeAll(
       else end(true);
     };
     const isKnown = isHere && step.every(({ address }) => node.replica.peek(address) !== undefined);
-    if (isHere) putTogether(node, step, ended);
-    else writeApart(node, step, ended);
+    spread(node, step, policy, ended);
     // Where the own replica has refused them nobody has them yet.
     const isLast = isKnown && at === steps.length - 1;
     if (isLast && missedHere(node, changed).length === 0) end(true);
@@ -103,20 +95,6 @@ export function missedHere({ replica }: Coordination, changed: readonly ChangedK
 function inOrder(rows: readonly RowPut[]): (readonly RowPut[])[] {
   const isDeletion = ({ made }: RowPut): boolean => made !== undefined && newestLiveSibling(made, 0) < 0;
   return [rows.filter((row) => !isDeletion(row)), rows.filter(isDeletion)].filter(({ length }) => length > 0);
-}
-
-/** This node is no primary of all rows. */
-function writeApart(node: Coordination, rows: readonly RowPut[], done: Done): void {
-  let first: Failure | undefined;
-  let missing = rows.length;
-  for (const { address, made, isDue } of rows) {
-    const put = new PutOperation(node, address, undefined, [], undefined, (_state, failure) => {
-      first ??= failure;
-      if (--missing === 0) done(first);
-    });
-    if (made !== undefined) put.replicating(made, isDue);
-    put.start();
-  }
 }
 
 /** Whether a first try has written nothing. */

@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { ENOUGH, NOT_YET, putVerdict, TOO_FEW } from '../../../cluster/coordinator/copies/put-verdict.js';
+import { ENOUGH, NOT_YET, putVerdict, TOO_FEW } from '../../../cluster/coordinator/copies/durability.js';
 import { type Placement, placesOf, roleAt } from '../../../cluster/coordinator/placement.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 

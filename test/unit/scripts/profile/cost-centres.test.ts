@@ -17,7 +17,7 @@ test('a function belongs to the part of the program that it stands in', (t) => {
     ['server/dispatch.js', 'dispatch, commands'],
     ['server/catalogue/command-table.js', 'dispatch, commands'],
     ['server/observe/answer-times.js', 'dispatch, commands'],
-    ['cluster/coordinator/copies/put.js', 'coordinator, writes'],
+    ['cluster/coordinator/copies/spread.js', 'coordinator, writes'],
     ['cluster/coordinator/copies/get.js', 'coordinator, reads'],
     ['cluster/version/encoded.js', 'version vectors'],
     ['cluster/replica/replica.js', 'replica, cache'],

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { putTogether } from '../../../../cluster/coordinator/copies/put-together.js';
 import type { RowPut } from '../../../../cluster/coordinator/copies/row-put.js';
+import { spread } from '../../../../cluster/coordinator/copies/spread.js';
 import type { ClientPut } from '../../../../cluster/coordinator/keys.js';
 import type { Failure } from '../../../../cluster/failure.js';
 import type { ObjectBytes } from '../../../../cluster/version/codec.js';
@@ -118,7 +118,7 @@ test('if one row must be refused, none is written', async (t) => {
     { address: row('b', '').address, context: undefined, written: [long, long] },
   ];
   const ended: (Failure | undefined)[] = [];
-  putTogether(scripted.node, rows, (failure) => ended.push(failure));
+  spread(scripted.node, rows, {}, (failure) => ended.push(failure));
   t.is(ended[0]?.code, 'Refused');
   t.deepEqual([scripted.held('a'), scripted.held('b')], [null, null]);
 });
@@ -133,7 +133,7 @@ test('rows may replace what a writer has seen, and get siblings; the coordinator
     { address, context: undefined, written: [written, { ...written, value: Buffer.from('2') }] },
     { address: row('b', '').address, context: NOTHING_SEEN, written: [written] },
   ];
-  putTogether(scripted.node, rows, (failure, objects) => {
+  spread(scripted.node, rows, {}, (failure, objects) => {
     t.is(failure, undefined);
     held.push(...objects.map(valuesOf));
     kept.push(objects);
