@@ -7,6 +7,7 @@ const LONG = [
   'commands/cluster',
   'simulation/simulation',
   'integration/installed',
+  'integration/libraries/bullmq-elastic',
   'integration/always-writable',
   'commands/table',
   'simulation/mutations',
