@@ -14,6 +14,10 @@ const FAILURE_LINE =
   /^\s*(\d+) (?:tests? failed|hooks? failed|uncaught exceptions?|unhandled rejections?|tests? remained pending)\b/;
 const PASSED_LINE = /^\s*(\d+) tests? passed\b/;
 const TEST_PASSED = /^\s{2}[✔√] (?!\[)/;
+/** ava tells the time of a test that took a second or more as `(1h 2m 3.4s)`. */
+const TIME_TAKEN = /\((?:(\d+)h ?)?(?:(\d+)m ?)?(?:([\d.]+)s)?\)$/;
+const SLOW_S = 30;
+const SLOWEST_SHOWN = 25;
 
 let passed = 0;
 let failed = 0;
@@ -30,6 +34,7 @@ try {
   const tests = await runTests(process.argv.slice(2));
   // Behind the tests, with ava's summary of those that failed: what stands before them is long out of sight.
   for (const name of failedChecks) console.error(`✘ The check of ${name} failed, see above the tests.`);
+  showSlowest(tests.slow);
   passed = tests.passed;
   failed = failedChecks.length + tests.failed;
 } catch (error) {
@@ -47,7 +52,7 @@ async function runTests(args) {
     env,
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  const counts = { ticks: 0, passed: 0, failed: 0 };
+  const counts = { ticks: 0, passed: 0, failed: 0, slow: [] };
   let partial = '';
   child.stdout.setEncoding('utf8');
   child.stdout.on('data', (chunk) => {
@@ -63,7 +68,7 @@ async function runTests(args) {
   // ava leaves the number of passed tests out of its summary when one failed.
   const passedTests = counts.passed || counts.ticks;
   const wentWell = exitCode === 0 && passedTests > 0;
-  return { passed: passedTests, failed: wentWell ? counts.failed : Math.max(1, counts.failed) };
+  return { passed: passedTests, failed: wentWell ? counts.failed : Math.max(1, counts.failed), slow: counts.slow };
 }
 
 function countLine(counts, line) {
@@ -77,5 +82,13 @@ function countLine(counts, line) {
     counts.failed += Number(FAILURE_LINE.exec(line)[1]);
   } else if (TEST_PASSED.test(line)) {
     counts.ticks += 1;
+    const [, hours = 0, minutes = 0, seconds = 0] = TIME_TAKEN.exec(line) ?? [];
+    const takenS = hours * 3600 + minutes * 60 + Number(seconds);
+    if (takenS >= SLOW_S) counts.slow.push({ line, takenS });
   }
+}
+
+function showSlowest(slow) {
+  if (slow.length > 0) console.log('The slowest tests:');
+  for (const { line } of slow.sort((a, b) => b.takenS - a.takenS).slice(0, SLOWEST_SHOWN)) console.log(line);
 }
