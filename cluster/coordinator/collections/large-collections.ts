@@ -11,10 +11,10 @@ import type { Element as Row } from '../../replica/elements.js';
 import { type Address, elementsOf } from '../../ring/address.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../../version/codec.js';
 import { type Collection, type Element, encodeCollection } from '../../version/collection.js';
-import { sameObject } from '../../version/encoded.js';
+import { dotAt, sameObject, siblingCount, siblingsOffset } from '../../version/encoded.js';
 import { COLLECTION, LARGE } from '../../version/kinds.js';
 import { decodeHead } from '../../version/large-collection.js';
-import { joinClocks } from '../../version/object.js';
+import { type Dot, joinClocks, newerDotFirst } from '../../version/object.js';
 import type { Peer } from '../../wire/peer.js';
 import type { Coordination } from '../coordination.js';
 import { Agreement, isSame } from './agreement.js';
@@ -35,7 +35,14 @@ import {
   TAKEN_BYTES_MAX,
 } from './limits.js';
 import { isSoonRead, readNamed, readSample } from './named-elements.js';
-import { type Changes, type Found, type HeadHeld, type OpenCollection, OpenCollections } from './open-collections.js';
+import {
+  type Changes,
+  type Found,
+  type HeadHeld,
+  type OpenCollection,
+  OpenCollections,
+  type RowsMade,
+} from './open-collections.js';
 
 interface Joined {
   readonly open: OpenCollection;
@@ -201,17 +208,24 @@ export class LargeCollections {
       const isThere = lead === undefined || isSame(own, theirs) || (await this.#agreement.with(lead, address, own));
       const isLong = theirs.count > this.#node.smallElementsMax;
       if (isThere && isLong && !isNeeded && !this.#open.has(address)) return 'later';
-      const open = isThere ? await this.#openAs(address, held, await elements.summary(address)) : undefined;
+      if (!isThere) return undefined;
+      const open = await this.#openAs(
+        address,
+        held,
+        elements.knownSummary(address) ?? (await elements.summary(address)),
+      );
       if (open !== undefined) this.#open.remove(address);
       return open;
     });
   }
 
-  /** Takes back what was lent. Before anybody uses it, these rows are read again. */
-  giveBack(address: Address, open: OpenCollection, written: readonly string[]): void {
+  /** Takes back what was lent. Before anybody uses it, these rows are read again, unless they have become what was `made`. */
+  giveBack(address: Address, open: OpenCollection, written: readonly string[], made: RowsMade): void {
     if (this.#open.has(address) || open.key.changes() === null) return;
     for (const row of written) open.changed.add(row);
     if (written.length > 0) open.summary = UNLIKE_ANY;
+    // Elements of other types need the dots of their rows: what is added to a number counts from there.
+    if (open.runs !== undefined) open.made = made;
     this.#open.add(open);
   }
 
@@ -299,18 +313,16 @@ export class LargeCollections {
   /** Takes over what others have written since the collection was opened, and what has expired. False: it has to be opened anew. */
   async #follow(address: Address, open: OpenCollection, { newest, nowMs }: KeyHeld): Promise<boolean> {
     const { replica } = this.#node;
-    const { changed, expiries, runs } = open;
+    const { changed, expiries, runs, made } = open;
+    open.made = undefined;
     if (newest === undefined || !newest.value.equals(open.head)) return false;
     for (const name of expiries.over(nowMs)) changed.add(name);
     if (changed.size > FOLLOWED_MAX) return false;
+    for (const [name, dot] of made ?? [])
+      if (isWrittenAs(replica.peek(address.element(name)), dot)) changed.delete(name);
     const rows = Array.from(changed, (name): readonly [string, Address] => [name, address.element(name)]);
-    if (
-      (await knownRows(
-        this.#node,
-        rows.map(([, row]) => row),
-      )) !== undefined
-    )
-      return false;
+    const addresses = rows.map(([, row]) => row);
+    if (rows.length > 0 && (await knownRows(this.#node, addresses)) !== undefined) return false;
     const summary = replica.elements.knownSummary(address);
     const isWhole = changed.size === rows.length && replica.elements.isFollowed(address, changed);
     if (summary === undefined || !isWhole) return false;
@@ -323,7 +335,7 @@ export class LargeCollections {
       if (runs === undefined) changes.set(name, read.elements[0]);
       else for (const [each, element] of runs.change(name, read)) changes.set(each, element);
     }
-    if (!open.key.take(changes)) return false;
+    if (changes.size > 0 && !open.key.take(changes)) return false;
     changed.clear();
     expiries.add(changes.values());
     open.summary = summary;
@@ -454,6 +466,11 @@ export class LargeCollections {
 
 function unused(address: Address, summary: Summary): Omit<OpenCollection, 'head' | 'key' | 'runs' | 'expiries'> {
   return { address, summary, headAtMs: 0, idleSinceMs: undefined, count: 0, changed: new Set() };
+}
+
+/** Whether a row has this write, and no other beside it. */
+function isWrittenAs(row: ObjectBytes | null | undefined, dot: Dot): boolean {
+  return row != null && siblingCount(row) === 1 && newerDotFirst(dotAt(row, siblingsOffset(row)), dot) === 0;
 }
 
 /** Whether the elements that are open are those of the key. */

@@ -3,9 +3,10 @@ import type { OpenKey } from '../../ports/commands.js';
 import { whenKnown } from '../../replica/when-known.js';
 import { type Address, elementName, isElement } from '../../ring/address.js';
 import { encodeSeen } from '../../version/collection.js';
-import type { Written } from '../../version/encoded.js';
+import { dotAt, siblingsOffset, type Written } from '../../version/encoded.js';
 import { LARGE } from '../../version/kinds.js';
 import { decodeHead } from '../../version/large-collection.js';
+import type { Dot } from '../../version/object.js';
 import type { Coordination } from '../coordination.js';
 import { TOO_MANY_ACTORS } from '../copies/put-refusals.js';
 import { encodeSuccessor } from '../copies/successor.js';
@@ -27,6 +28,7 @@ export class LentCollection implements LentKey {
   readonly #undo: () => void;
   /** The names of the rows that count as written. Undefined: there are none yet. */
   #written: string[] | undefined;
+  readonly #made = new Map<string, Dot>();
 
   constructor(
     node: Coordination,
@@ -60,7 +62,8 @@ export class LentCollection implements LentKey {
     if (changes === null) return SPOILED;
     if (changes.size === 0) return [];
     const { replica, clockEntriesMax } = this.#node;
-    const minting = { ...this.#minting, clockEntriesMax, isMember: this.#node.isMember.bind(this.#node) };
+    const { actor, mint } = this.#minting;
+    const minting = { actor, mint, clockEntriesMax, isMember: this.#node.isMember.bind(this.#node) };
     const rows = this.#large.writer.rowsOf(this.#address, this.#open, changes);
     const { newest, nowMs, clock } = this.#held;
     if (!hasHead && newest !== undefined && nowMs - this.#open.headAtMs > HEAD_AGAIN_MS) {
@@ -82,12 +85,13 @@ export class LentCollection implements LentKey {
       const { record } = encodeSuccessor(replica.peek(address) ?? null, context, written, minting);
       if (record === undefined) return TOO_MANY_ACTORS;
       changed.push({ address, object: record });
+      if (isElement(address)) this.#made.set(elementName(address), dotAt(record, siblingsOffset(record)));
     }
     return changed;
   }
 
   giveBack(): void {
     if (this.#written === undefined) this.#undo();
-    this.#large.giveBack(this.#address, this.#open, this.#written ?? []);
+    this.#large.giveBack(this.#address, this.#open, this.#written ?? [], this.#made);
   }
 }

@@ -6,7 +6,7 @@ import type { ObjectBytes } from '../../version/codec.js';
 import type { Element } from '../../version/collection.js';
 import { newestKind } from '../../version/encoded.js';
 import { LARGE } from '../../version/kinds.js';
-import type { VersionVector } from '../../version/object.js';
+import type { Dot, VersionVector } from '../../version/object.js';
 import type { Coordination } from '../coordination.js';
 import type { ElementExpiries } from './element-expiries.js';
 import type { ElementRuns } from './element-runs.js';
@@ -36,9 +36,14 @@ export interface OpenCollection {
   count: number;
   /** The names of the rows that others have written since. */
   readonly changed: Set<string>;
+  /** Of a list or a stream: the rows that the last transaction has made of its elements, with their dots. They may not have been written. */
+  made?: RowsMade | undefined;
   /** What the last turn has found. */
   found?: Found;
 }
+
+/** By the name of the row. */
+export type RowsMade = ReadonlyMap<string, Dot>;
 
 /** The key's own row, and what it says. */
 export interface Found {

@@ -2,7 +2,10 @@
  * Collections that transactions and scripts change: operations run on one key within a transaction, through some node, and on another key as
  * plain commands. In the end both hold the same.
  */
+
 import test from 'ava';
+import { ElementRuns } from '../../../cluster/coordinator/collections/element-runs.js';
+import { LentCollection } from '../../../cluster/coordinator/collections/lent-collection.js';
 import { newestKind } from '../../../cluster/version/encoded.js';
 import { LARGE } from '../../../cluster/version/kinds.js';
 import { waitUntil } from '../../../scripts/processes/wait.js';
@@ -148,4 +151,33 @@ test.serial('a collection that only scripts write gets a row for each element, t
   };
   await waitUntil('its rows', 60_000, async () => kind() === LARGE || `kind ${kind()}`);
   t.is(await client?.ask('SCARD grown'), ':600\r\n');
+});
+
+test.serial('a long list stays as a script has left it, and is read again if that was not written', async (t) => {
+  const client = await cluster[0].connect();
+  const push = (word: string): Promise<string> =>
+    client.ask(`EVAL 'return redis.call("RPUSH", KEYS[1], ARGV[1])' 1 kept ${word}`);
+  await client.ask(`RPUSH kept ${'x '.repeat(SIZES.large)}`);
+  await client.ask('LLEN kept');
+  t.is(await push('first'), ':601\r\n');
+  const { change } = ElementRuns.prototype;
+  const { rows } = LentCollection.prototype;
+  t.teardown(() => {
+    ElementRuns.prototype.change = change;
+    LentCollection.prototype.rows = rows;
+  });
+  let rowsRead = 0;
+  ElementRuns.prototype.change = function (this: ElementRuns, ...given) {
+    rowsRead++;
+    return change.apply(this, given);
+  };
+  t.deepEqual([await push('a'), await push('b'), rowsRead], [':602\r\n', ':603\r\n', 0]);
+  LentCollection.prototype.rows = async function (this: LentCollection, hasHead) {
+    await rows.call(this, hasHead);
+    return { code: 'Refused', reason: 'not now' };
+  };
+  t.regex(await push('lost'), /not now/);
+  LentCollection.prototype.rows = rows;
+  t.is(await push('c'), ':604\r\n');
+  t.is(await client.ask('LINDEX kept -2'), '$1\r\nb\r\n');
 });
