@@ -1,4 +1,4 @@
-import { readU32 } from './words.js';
+import { copyShort, readU32 } from './words.js';
 
 /**
  * An actor names one unbroken memory of a node: 8 bytes, the life of the data folder (6 bytes, drawn at random) and the
@@ -28,6 +28,19 @@ export function readActor(bytes: Buffer, offset: number): ActorId {
   words[2 * place + 1] = last;
   actors[place] = actor;
   return actor;
+}
+
+/** Nearly all that a node writes names one actor. */
+const lastWritten: { actor: string; bytes: Buffer } = { actor: '', bytes: Buffer.alloc(0) };
+
+/** Writes the 8 bytes of an actor at `offset`. Returns where they end. */
+export function writeActor(bytes: Buffer, offset: number, actor: ActorId): number {
+  if (actor !== lastWritten.actor) {
+    lastWritten.actor = actor;
+    lastWritten.bytes = actorBytes(actor);
+  }
+  copyShort(lastWritten.bytes, 0, bytes, offset, ACTOR_BYTES);
+  return offset + ACTOR_BYTES;
 }
 
 /** The 8 bytes of an actor. */

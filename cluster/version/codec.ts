@@ -128,25 +128,34 @@ export function encodeObject(object: VersionedObject): ObjectBytes {
 
 /** The decoded object. Its values are slices of `bytes`, which must be a valid object (see `objectFault`). */
 export function decodeObject(bytes: ObjectBytes): VersionedObject {
+  return { clock: clockIn(bytes), siblings: siblingsIn(bytes) };
+}
+
+/** The clock of a valid object alone. */
+export function clockIn(bytes: ObjectBytes): VersionVector {
   const clock = new Map<ActorId, number>();
-  const entries = bytes.readUInt8(1);
-  let at = OBJECT_HEADER_BYTES;
-  for (let i = 0; i < entries; i++, at += CLOCK_ENTRY_BYTES) {
+  for (let left = bytes[1], at = OBJECT_HEADER_BYTES; left > 0; left--, at += CLOCK_ENTRY_BYTES) {
     clock.set(readActor(bytes, at), readU64(bytes, at + ACTOR_BYTES));
   }
+  return clock;
+}
+
+/** Its siblings alone. */
+export function siblingsIn(bytes: ObjectBytes): Sibling[] {
   const siblings: Sibling[] = [];
-  for (let left = bytes.readUInt16LE(2); left > 0; left--) {
+  let at = OBJECT_HEADER_BYTES + bytes[1] * CLOCK_ENTRY_BYTES;
+  for (let left = readU16(bytes, 2); left > 0; left--) {
     const valueAt = at + SIBLING_HEADER_BYTES;
     const valueEnd = valueAt + siblingValueBytes(bytes, at);
-    siblings.push({
-      dot: { actor: readActor(bytes, at), counter: readU64(bytes, at + ACTOR_BYTES) },
-      ...kindIn(bytes[at + FLAGS_OFFSET]),
-      expiryMs: siblingExpiryMs(bytes, at),
-      value: bytes.subarray(valueAt, valueEnd),
-    });
+    const dot = { actor: readActor(bytes, at), counter: readU64(bytes, at + ACTOR_BYTES) };
+    const tombstone = siblingIsTombstone(bytes, at);
+    const kind = siblingKind(bytes, at);
+    const expiryMs = siblingExpiryMs(bytes, at);
+    const value = bytes.subarray(valueAt, valueEnd);
+    siblings.push(kind === undefined ? { dot, tombstone, expiryMs, value } : { dot, tombstone, kind, expiryMs, value });
     at = valueEnd;
   }
-  return { clock, siblings };
+  return siblings;
 }
 
 /** The bytes of a version vector alone: u8 count, then its entries ordered by actor. */

@@ -17,7 +17,8 @@
  * The first byte says that a plain read shows nothing, as for all kinds of values (`kinds.ts`). A deleted collection leaves the clock, in
  * the same form without the rest, as the value of its tombstone: a concurrent write elsewhere may still have the elements.
  */
-import { ACTOR_BYTES, type ActorId, readActor } from './actor.js';
+import { binaryText, copyBytes, writeText } from '../short-bytes.js';
+import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
 import { type Dot, hasSeen, joinClocks, newerDotFirst, type VersionVector } from './object.js';
 import { decodeSums, encodeSums, mergeSums, type Sums, withoutRemoved } from './sums.js';
 import { readU32, readU64, writeU32, writeU64 } from './words.js';
@@ -75,7 +76,8 @@ export function encodeCollection(collection: Collection): Buffer {
   const actors = inOrder(clock);
   let size = HEADER_BYTES + actors.length * CLOCK_ENTRY_BYTES + 4 + EXPIRY_BYTES;
   const sums = elements.map((element) => element.sums && encodeSums(element.sums));
-  for (const [index, { name, value, row = '' }] of elements.entries()) {
+  for (let index = 0; index < elements.length; index++) {
+    const { name, value, row = '' } = elements[index];
     size += ELEMENT_HEADER_BYTES_MAX + name.length + value.length + LENGTH_BYTES_MAX + (sums[index]?.length ?? 0);
     if (hasRows) size += LENGTH_BYTES_MAX + row.length;
   }
@@ -85,11 +87,12 @@ export function encodeCollection(collection: Collection): Buffer {
   let at = writeClock(bytes, 2, actors);
   writeU32(bytes, at, elements.length);
   at += 4;
-  const places = new Map(actors.map(([actor], place) => [actor, place]));
-  for (const [index, { name, value, dot, expiryMs, row }] of elements.entries()) {
+  const places = actors.length > 1 ? new Map(actors.map(([actor], place) => [actor, place])) : undefined;
+  for (let index = 0; index < elements.length; index++) {
+    const { name, value, dot, expiryMs, row } = elements[index];
     const added = sums[index];
     const shared = hasRows ? row : undefined;
-    bytes[at] = places.get(dot.actor) ?? 0;
+    bytes[at] = places?.get(dot.actor) ?? 0;
     writeU64(bytes, at + 1, dot.counter);
     at += 9;
     bytes[at++] =
@@ -99,9 +102,9 @@ export function encodeCollection(collection: Collection): Buffer {
       at += 8;
     }
     at = writeLength(bytes, at, name.length);
-    at += bytes.write(name, at, 'latin1');
+    at = writeText(name, bytes, at);
     at = writeLength(bytes, at, value.length);
-    at += value.copy(bytes, at);
+    at = copyBytes(value, 0, value.length, bytes, at);
     if (added !== undefined) {
       at = writeLength(bytes, at, added.length);
       at += added.copy(bytes, at);
@@ -127,8 +130,17 @@ export function decodeCollection(value: Buffer): Collection {
   const count = readU32(value, reader.at);
   reader.at += 4;
   for (let i = 0; i < count; i++) elements.push(reader.element(actors));
+  const collection = { type, clock: new Map(actors), elements };
+  if (reader.at === value.length && !hasRows(value)) return collection;
   const rest = reader.at < value.length ? { keyExpiryMs: readU64(value, reader.at) } : {};
-  return { type, clock: new Map(actors), elements, ...rest, ...(value[1] >= HAS_ROWS && { hasRows: true }) };
+  return { ...collection, ...rest, ...(hasRows(value) && { hasRows: true }) };
+}
+
+/** The clock alone, of a value that `collectionFault` has accepted. */
+export function collectionClock(value: Buffer): VersionVector {
+  const reader = new Reader(value);
+  reader.at = 2;
+  return new Map(reader.clock());
 }
 
 /** How many elements an encoded collection has. */
@@ -250,7 +262,7 @@ class Reader {
     const expiryMs = hasExpiry ? readU64(bytes, at + 10) : 0;
     this.at += hasExpiry ? 18 : 10;
     const nameBytes = this.#length();
-    const name = bytes.toString('latin1', this.at, this.at + nameBytes);
+    const name = binaryText(bytes, this.at, this.at + nameBytes);
     this.at += nameBytes;
     const valueBytes = this.#length();
     // A set can have hundreds of thousands of members, and none has a value.
@@ -284,7 +296,7 @@ function writeClock(bytes: Buffer, start: number, actors: readonly (readonly [Ac
   bytes[start] = actors.length;
   let at = start + 1;
   for (const [actor, counter] of actors) {
-    bytes.write(actor, at, 'hex');
+    writeActor(bytes, at, actor);
     writeU64(bytes, at + ACTOR_BYTES, counter);
     at += CLOCK_ENTRY_BYTES;
   }

@@ -15,7 +15,7 @@
  *   base, added, taken:  see `units.ts`
  * ```
  */
-import { ACTOR_BYTES, type ActorId, readActor } from './actor.js';
+import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
 import { type Decimal, decimalText, type Scale, unitsAt } from './decimal.js';
 import type { Dot } from './object.js';
 import { isInOneForm, isNegative, readShortUnits, readUnits, UNITS_BYTES_MAX, unitsEnd, writeUnits } from './units.js';
@@ -120,7 +120,7 @@ export function encodeCounter(counter: Counter): Buffer {
   draft[at] = scale;
   if (epoch !== undefined) {
     draft[at + 1] = 1;
-    draft.write(epoch.actor, at + 2, 'hex');
+    writeActor(draft, at + 2, epoch.actor);
     writeU64(draft, at + 2 + ACTOR_BYTES, epoch.counter);
   }
   at += HEADER_BYTES;
@@ -128,7 +128,7 @@ export function encodeCounter(counter: Counter): Buffer {
   at = writeUnits(draft, at, base);
   draft[at++] = totals.size;
   for (const [actor, { added, taken }] of inOrder(totals)) {
-    at += draft.write(actor, at, 'hex');
+    at = writeActor(draft, at, actor);
     at = writeUnits(draft, writeUnits(draft, at, added), taken);
   }
   return Buffer.from(draft.subarray(0, at));

@@ -2,6 +2,7 @@
  * Exact decimal numbers, read and printed as in Redis: integers, and fixed-point numbers with 17 digits after the
  * point, as many as `INCRBYFLOAT` prints.
  */
+import { binaryText } from '../short-bytes.js';
 
 /** Digits after the point; 0 for integers. */
 export type Scale = 0 | 17;
@@ -28,7 +29,7 @@ const TEXT_BYTES_MAX = 5119;
  */
 export function parseInteger(text: Buffer): bigint | undefined {
   if (text.length === 0 || text.length > 20) return undefined;
-  const digits = text.toString('latin1');
+  const digits = binaryText(text);
   if (!/^(?:0|-?[1-9]\d*)$/.test(digits)) return undefined;
   const value = BigInt(digits);
   return isInt64(value) ? value : undefined;

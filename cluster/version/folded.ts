@@ -2,12 +2,16 @@
 import { decodeObject, encodeObject, type ObjectBytes, siblingKind } from './codec.js';
 import type { FoldedSibling } from './counter-fold.js';
 import { siblingCount, siblingEnd, siblingsOffset } from './encoded.js';
-import { VALUE_KINDS } from './kinds.js';
-import type { Sibling } from './object.js';
+import { COLLECTION, LARGE, VALUE_KINDS } from './kinds.js';
+import { isLive, type Sibling } from './object.js';
 
 /** The values that `siblings` come to at `nowMs`, the newest first. Pure. */
 export function foldSiblings(siblings: readonly Sibling[], nowMs: number): readonly FoldedSibling[] {
   if (siblings.every(({ kind }) => kind === undefined)) return siblings;
+  const [first] = siblings;
+  // Nearly all collections are so, and there is nothing to put together.
+  const isAlone = siblings.length === 1 && (first.kind === COLLECTION || first.kind === LARGE);
+  if (isAlone && isLive(first, nowMs)) return siblings;
   let values: readonly FoldedSibling[] = siblings.filter(({ kind }) => kind === undefined);
   for (const [code, { fold }] of VALUE_KINDS) {
     const ofKind = siblings.filter(({ kind }) => kind === code);

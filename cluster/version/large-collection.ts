@@ -19,13 +19,17 @@ export interface LargeHead {
 }
 
 const TYPE_END = 2;
+const NOTHING_HIDDEN: VersionVector = new Map();
 
 export function encodeHead({ type, hidden }: LargeHead): Buffer {
   return Buffer.concat([Buffer.of(0, TYPES.indexOf(type)), encodeSeen(hidden)]);
 }
 
 export function decodeHead(value: Buffer): LargeHead {
-  return { type: TYPES[value[1]] ?? 'hash', hidden: decodeSeen(value.subarray(TYPE_END)) };
+  return {
+    type: TYPES[value[1]] ?? 'hash',
+    hidden: value[TYPE_END] === 0 ? NOTHING_HIDDEN : decodeSeen(value.subarray(TYPE_END)),
+  };
 }
 
 /** Why the value of a sibling is no such head. Undefined if it is one. */

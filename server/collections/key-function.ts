@@ -2,12 +2,14 @@
  * Commands that are functions of one key. Those that write run at the node that coordinates the key, one after the other, and the answer
  * travels back as it is. Those that only read run here, on what R replicas hold. In a transaction or a script all run on its view.
  */
+
 import { getHeapStatistics } from 'node:v8';
 import { requestBytes } from '../../cluster/coordinator/changes/command.js';
 import { WRONG_TYPE } from '../../cluster/coordinator/changes/held.js';
 import { TOO_MANY } from '../../cluster/coordinator/collections/large-collections.js';
 import { inParts } from '../../cluster/in-parts.js';
 import type { CommandRequest, KeyHeld, OpenKey, OpenWith } from '../../cluster/ports/commands.js';
+import { binaryText } from '../../cluster/short-bytes.js';
 import type { ActorId } from '../../cluster/version/actor.js';
 import {
   type CollectionType,
@@ -189,7 +191,7 @@ class FunctionsOnKey implements OpenKey {
 
   #read(request: CommandRequest): Read {
     const { args, resp, tellsFacts } = readRequest(request);
-    const name = args[0]?.toString('latin1').toLowerCase() ?? '';
+    const name = args[0] === undefined ? '' : binaryText(args[0]).toLowerCase();
     return { name, args, found: this.#functions.get(name), resp, tellsFacts };
   }
 

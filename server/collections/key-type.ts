@@ -1,6 +1,12 @@
 /** What a key can hold, as the functions of commands see it. */
 import type { KeyHeld } from '../../cluster/ports/commands.js';
-import { type CollectionType, decodeCollection, type Element, encodeSeen } from '../../cluster/version/collection.js';
+import {
+  type CollectionType,
+  collectionClock,
+  decodeCollection,
+  type Element,
+  encodeSeen,
+} from '../../cluster/version/collection.js';
 import { timedCollection } from '../../cluster/version/collection-expiry.js';
 import type { Written } from '../../cluster/version/encoded.js';
 import { keyExpiryMs } from '../../cluster/version/key-expiry.js';
@@ -167,7 +173,7 @@ export function collectionType<T extends Open>(
     copy: (open, elements) => open.copy(elements),
     take: (open, changes) => open.take(changes),
     close(open, { newest, seen }, { dot }) {
-      const before = newest?.kind === COLLECTION ? decodeCollection(newest.value).clock : seen;
+      const before = newest?.kind === COLLECTION ? collectionClock(newest.value) : seen;
       const clock: VersionVector = new Map(before).set(dot.actor, dot.counter);
       const elements = open.elements();
       if (elements.length === 0) return { tombstone: true, expiryMs: 0, value: encodeSeen(clock) };

@@ -7,8 +7,9 @@
  *           | added with IDMP u64 | added so once more u64          if there were any
  * ```
  */
+import { writeText } from '../../cluster/short-bytes.js';
 import { LOWEST_ID } from './stream-id.js';
-import { PART, type StreamParts } from './stream-parts.js';
+import { PART, type StreamParts, writeWhole } from './stream-parts.js';
 
 const ID_BYTES = 16;
 const LAST_AT = 16;
@@ -105,10 +106,10 @@ export class StreamCounts {
     const { next, added, named, repeated } = this.#own(writer);
     const isNamed = named + repeated > 0;
     const value = Buffer.allocUnsafe(isNamed ? ALL_BYTES : BYTES);
-    value.writeBigUInt64BE(BigInt(next), 0);
-    value.writeBigInt64BE(BigInt(Math.min(added, Number.MAX_SAFE_INTEGER)), 8);
-    value.write(this.lastId, LAST_AT, 'latin1');
-    value.write(this.deletedId, DELETED_AT, 'latin1');
+    writeWhole(value, 0, next);
+    writeWhole(value, 8, Math.min(added, Number.MAX_SAFE_INTEGER));
+    writeText(this.lastId, value, LAST_AT);
+    writeText(this.deletedId, value, DELETED_AT);
     if (isNamed) {
       value.writeBigUInt64BE(BigInt(named), BYTES);
       value.writeBigUInt64BE(BigInt(repeated), BYTES + 8);

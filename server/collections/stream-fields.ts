@@ -1,19 +1,20 @@
 /** Fields and values of an entry, one after the other, are kept as the reply that shows them. */
-const LINE_END = Buffer.from('\r\n');
-const [CARRIAGE_RETURN, ZERO] = [13, 48];
+import { copyBytes, writeText } from '../../cluster/short-bytes.js';
+
+const LINE_END = '\r\n';
+const [CARRIAGE_RETURN, BULK, ZERO] = [13, 36, 48];
 
 /** `room`: how many bytes are left free before them. */
 export function encodeFields(words: readonly Buffer[], room: number): Buffer {
   const count = `*${words.length}\r\n`;
-  const lengths = words.map(({ length }) => `$${length}\r\n`);
   let size = room + count.length;
-  for (const [index, word] of words.entries()) size += lengths[index].length + word.length + LINE_END.length;
+  for (const { length } of words) size += 1 + String(length).length + length + 2 * LINE_END.length;
   const bytes = Buffer.allocUnsafe(size);
-  let at = room + bytes.write(count, room, 'latin1');
-  for (const [index, word] of words.entries()) {
-    at += bytes.write(lengths[index], at, 'latin1');
-    at += word.copy(bytes, at);
-    at += LINE_END.copy(bytes, at);
+  let at = writeText(count, bytes, room);
+  for (const word of words) {
+    bytes[at] = BULK;
+    at = writeText(LINE_END, bytes, writeText(String(word.length), bytes, at + 1));
+    at = writeText(LINE_END, bytes, copyBytes(word, 0, word.length, bytes, at));
   }
   return bytes;
 }

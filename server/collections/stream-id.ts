@@ -2,6 +2,8 @@
  * Ids of a stream's entries: a time in ms and a number within it, as 16 big-endian bytes in a binary string. So their order is that of the
  * strings.
  */
+import { writeText } from '../../cluster/short-bytes.js';
+
 const PART_BYTES = 8;
 const PART_MAX = 2n ** 64n - 1n;
 /** Redis reads no longer ones. */
@@ -14,20 +16,22 @@ const NUMBER = /^[ \t-\r]*([+-]?)(\d+)$/;
  */
 const NUMBERS_A_PLACE = 2n ** 32n;
 
+const draft = Buffer.alloc(2 * PART_BYTES);
+const draftView = new DataView(draft.buffer, draft.byteOffset, draft.length);
+
 export const LOWEST_ID = '\0'.repeat(2 * PART_BYTES);
 export const HIGHEST_ID = '\xff'.repeat(2 * PART_BYTES);
 export const INVALID_ID = 'ERR Invalid stream ID specified as stream command argument';
 
 export function idOf(ms: bigint, number: bigint): string {
-  const bytes = Buffer.allocUnsafe(2 * PART_BYTES);
-  bytes.writeBigUInt64BE(ms, 0);
-  bytes.writeBigUInt64BE(number, PART_BYTES);
-  return bytes.toString('latin1');
+  draftView.setBigUint64(0, ms);
+  draftView.setBigUint64(PART_BYTES, number);
+  return draft.toString('latin1');
 }
 
 export function partsOf(id: string): readonly [ms: bigint, number: bigint] {
-  const bytes = Buffer.from(id, 'latin1');
-  return [bytes.readBigUInt64BE(0), bytes.readBigUInt64BE(PART_BYTES)];
+  writeText(id, draft, 0);
+  return [draftView.getBigUint64(0), draftView.getBigUint64(PART_BYTES)];
 }
 
 /** As clients see it: `ms-number`. */

@@ -15,6 +15,7 @@
  *
  * Big-endian. What one node writes about itself no other one replaces by accident. So nothing is lost when two have written at once.
  */
+import { writeText } from '../../cluster/short-bytes.js';
 import { type Element, STREAM_ENTRY } from '../../cluster/version/collection.js';
 import type { Writing } from './key-type.js';
 import { encodeFields } from './stream-fields.js';
@@ -49,9 +50,16 @@ export function splitGroupPart(name: string): readonly [group: string, rest: str
 /** An entry's value. `words`: its fields and values in turn. */
 export function entryValue(writer: string, number: number, words: readonly Buffer[]): Buffer {
   const value = encodeFields(words, HEADER_BYTES);
-  value.write(writer, 0, 'latin1');
-  value.writeBigUInt64BE(BigInt(number), WRITER_BYTES);
+  writeText(writer, value, 0);
+  writeWhole(value, WRITER_BYTES, number);
   return value;
+}
+
+/** Writes a safe integer as 64 bits. */
+export function writeWhole(bytes: Buffer, at: number, number: number): void {
+  const high = Math.floor(number / 2 ** 32);
+  bytes.writeInt32BE(high, at);
+  bytes.writeUInt32BE(number - high * 2 ** 32, at + 4);
 }
 
 export function entryId({ name }: Element): string {

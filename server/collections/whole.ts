@@ -1,5 +1,5 @@
 /** Collections that are written as a whole, in place of what a key holds: `RESTORE`, `RENAME`, `COPY`, `MOVE`. */
-import { type Collection, decodeCollection, type Element } from '../../cluster/version/collection.js';
+import { type Collection, collectionClock, decodeCollection, type Element } from '../../cluster/version/collection.js';
 import { timedCollection } from '../../cluster/version/collection-expiry.js';
 import { COLLECTION } from '../../cluster/version/kinds.js';
 import type { KeyFunction } from './key-function.js';
@@ -48,7 +48,7 @@ const ANY_TYPE: KeyType<Replaceable> = {
   close({ written }, { newest, seen }, { dot }) {
     if (written === undefined) throw new Error('nothing was written');
     const { expiryMs, ...collection } = written;
-    const before = newest?.kind === COLLECTION ? decodeCollection(newest.value).clock : seen;
+    const before = newest?.kind === COLLECTION ? collectionClock(newest.value) : seen;
     const clock = new Map(before).set(dot.actor, dot.counter);
     return { tombstone: false, kind: COLLECTION, ...timedCollection({ ...collection, clock }, expiryMs) };
   },

@@ -6,7 +6,7 @@ import type { Keys, LongRead } from '../../cluster/coordinator/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { KeyHeld } from '../../cluster/ports/commands.js';
 import type { Address } from '../../cluster/ring/address.js';
-import { decodeObject, type ObjectBytes } from '../../cluster/version/codec.js';
+import { type ObjectBytes, siblingsIn } from '../../cluster/version/codec.js';
 import type { CollectionType } from '../../cluster/version/collection.js';
 import { foldSiblings } from '../../cluster/version/folded.js';
 import { LARGE } from '../../cluster/version/kinds.js';
@@ -122,7 +122,7 @@ function answerFrom(server: Server, slot: ReplySlot, held: KeyHeld, args: Call['
 /** What a function of a key finds in an object that was read. It can't write. */
 function heldIn(server: Server, address: Address, object: ObjectBytes | undefined): KeyHeld {
   const nowMs = server.clock.nowMs();
-  const values = object === undefined ? [] : foldSiblings(decodeObject(object).siblings, nowMs);
+  const values = object === undefined ? [] : foldSiblings(siblingsIn(object), nowMs);
   const shown = keepsSiblings(server, address) ? values : values.slice(0, 1);
   const newest = shown.find((value) => isLive(value, nowMs));
   return {

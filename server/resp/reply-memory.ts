@@ -1,4 +1,5 @@
 /** HOT PATH. */
+import { copyOf } from '../../cluster/short-bytes.js';
 import { spareMemory } from '../../cluster/spare-memory.js';
 import {
   REPLY_BUFFERS_KEPT,
@@ -68,6 +69,12 @@ export abstract class ReplyMemory {
 
   /** A copy of all that was written, which is then forgotten. */
   takeAll(): Buffer {
+    if (this.chunks === undefined) {
+      const few = copyOf(this.bytes, 0, this.filled);
+      const memory = this.dropFirst();
+      if (memory !== undefined) this.pool.give(memory);
+      return few;
+    }
     const all = Buffer.allocUnsafe(this.length);
     let at = 0;
     while (this.length > 0) {

@@ -2,7 +2,7 @@
  * Read-modify-write as data: the changes that a client can ask for, and how they are applied. What works on one value or
  * one collection is an operation, with a row in `operations.ts`.
  */
-import { decodeObject, type ObjectBytes } from '../../version/codec.js';
+import { type ObjectBytes, siblingsIn } from '../../version/codec.js';
 import { foldSiblings } from '../../version/folded.js';
 import { isLive } from '../../version/object.js';
 import { MalformedFields } from '../../wire/byte-fields.js';
@@ -62,7 +62,7 @@ export function heldIn(
   object: ObjectBytes | null,
   { nowMs, newestDecides }: Pick<Applying, 'nowMs' | 'newestDecides'>,
 ): Held {
-  const siblings = object === null ? [] : decodeObject(object).siblings;
+  const siblings = object === null ? [] : siblingsIn(object);
   const values = foldSiblings(siblings, nowMs);
   const live = (newestDecides ? values.slice(0, 1) : values).filter((value) => isLive(value, nowMs));
   return { siblings, values, live };

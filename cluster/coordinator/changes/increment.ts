@@ -130,12 +130,16 @@ export function isCounter(object: ObjectBytes, nowMs: number): boolean {
   return epochCounterIn(object, at + SIBLING_HEADER_BYTES) !== Number.POSITIVE_INFINITY;
 }
 
-/**
- * Adds `by` to `local`, which `isCounter`, by the actor of these bytes. Undefined: `applyChange` has to work it out.
- */
-export function incrementQuickly(local: ObjectBytes, by: number, actor: Buffer): ChangeOutcome | undefined {
+/** Adds to a counter without decoding it, by the actor of these bytes. Undefined: `applyChange` has to work it out. */
+export function incrementQuickly(
+  local: ObjectBytes | null,
+  { by }: Increment,
+  actor: Buffer,
+  nowMs: number,
+): ChangeOutcome | undefined {
+  if (by.scale !== 0 || local === null || !isCounter(local, nowMs)) return undefined;
   const at = siblingsOffset(local);
-  const value = addToCounter(local, at + SIBLING_HEADER_BYTES, siblingEnd(local, at), actor, by);
+  const value = addToCounter(local, at + SIBLING_HEADER_BYTES, siblingEnd(local, at), actor, Number(by.units));
   if (value === undefined) return undefined;
   const written = { tombstone: false, kind: COUNTER, expiryMs: siblingExpiryMs(local, at), value };
   return changed(value.subarray(1, 1 + value[0]), [written]);

@@ -20,7 +20,7 @@ import {
   mergeElements,
 } from '../../version/collection.js';
 import { keyExpiryOf } from '../../version/collection-expiry.js';
-import { highestCounter, newestKind, type Written } from '../../version/encoded.js';
+import { highestCounter, newestKind, siblingCount, type Written } from '../../version/encoded.js';
 import { COLLECTION, LARGE } from '../../version/kinds.js';
 import { encodeHead, type LargeHead } from '../../version/large-collection.js';
 import { type Dot, hasSeen, isLive, joinClocks, type VersionVector } from '../../version/object.js';
@@ -127,6 +127,7 @@ export function besideHead(
   { type }: Pick<LargeHead, 'type'>,
   nowMs: number,
 ): Collection | undefined {
+  if (siblingCount(object) === 1 && newestKind(object) !== COLLECTION) return undefined;
   let beside: Collection | undefined;
   for (const sibling of decodeObject(object).siblings) {
     if (sibling.kind !== COLLECTION || !isLive(sibling, nowMs)) continue;

@@ -6,7 +6,7 @@
 import type { KeyHeld, OpenKey } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
 import { readActor } from '../../version/actor.js';
-import { decodeObject, type ObjectBytes } from '../../version/codec.js';
+import { clockIn, decodeObject, type ObjectBytes } from '../../version/codec.js';
 import { elementCount, encodeSeen } from '../../version/collection.js';
 import { epochOfFlush } from '../../version/counter.js';
 import { includesClock, newestKind, type Written } from '../../version/encoded.js';
@@ -15,7 +15,7 @@ import type { Dot, VersionVector } from '../../version/object.js';
 import { applyAgain, applyChange, type Change, heldIn } from '../changes/change.js';
 import { keyHeld } from '../changes/command.js';
 import type { Applying, ChangeOutcome } from '../changes/held.js';
-import { incrementQuickly, isCounter } from '../changes/increment.js';
+import { incrementQuickly } from '../changes/increment.js';
 import { SMALL_BYTES_MAX } from '../collections/limits.js';
 import type { HeadHeld } from '../collections/open-collections.js';
 import type { Coordination } from '../coordination.js';
@@ -132,12 +132,9 @@ export class KeyView {
 
   /** The increment of a counter without decoding it. Undefined: it is not that simple. */
   #incremented(change: Change, ranSince: number | undefined): ChangeOutcome | undefined {
-    const { object } = this;
-    if (change.kind !== 'increment' || change.by.scale !== 0 || ranSince !== undefined || object === null)
-      return undefined;
+    if (change.kind !== 'increment' || ranSince !== undefined) return undefined;
     const { replica, world } = this.#node;
-    if (!isCounter(object, world.clock.nowMs())) return undefined;
-    return incrementQuickly(object, Number(change.by.units), replica.mintingActor(this.#local));
+    return incrementQuickly(this.object, change, replica.mintingActor(this.#local), world.clock.nowMs());
   }
 }
 
@@ -157,7 +154,7 @@ export function headIn(node: Coordination, address: Address, object: ObjectBytes
 /** Copies what outlives the turn of the event loop. */
 export function headHeld(object: ObjectBytes, held: KeyHeld): HeadHeld {
   const { newest } = held;
-  const { clock } = decodeObject(object);
+  const clock = clockIn(object);
   return { ...held, ...(newest && { newest: { ...newest, value: Buffer.from(newest.value) } }), clock };
 }
 

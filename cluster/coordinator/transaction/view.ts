@@ -5,6 +5,7 @@
  * Each write gets a dot of the key's lead, above all that the lead has minted for the key. The lead mints no other one
  * there while the transaction has the key. So the objects are final: whoever merges them, and how often, gets the same.
  */
+
 import type { Failure } from '../../failure.js';
 import type { CommandRequest, OpenKey } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
@@ -17,6 +18,7 @@ import type { KeysExpected } from '../../wire/messages.js';
 import { applyChange, type Change, heldIn } from '../changes/change.js';
 import { type CommandDone, commandChange, decodeAnswers, keyHeld } from '../changes/command.js';
 import type { Applying } from '../changes/held.js';
+import { incrementQuickly } from '../changes/increment.js';
 import type { Coordination } from '../coordination.js';
 import type { ReadDone } from '../copies/get.js';
 import type { ClientPut, Keys, ModifyDone, PutsDone, RunTurn, WriteDone } from '../keys.js';
@@ -108,7 +110,11 @@ export class View implements Keys {
       done(state, viewed, false, undefined, undefined);
       return;
     }
-    const outcome = applyChange(viewed.object, change, this.#applying(viewed));
+    const quick =
+      change.kind === 'increment'
+        ? incrementQuickly(viewed.object, change, viewed.taken.actor, this.#nowMs)
+        : undefined;
+    const outcome = quick ?? applyChange(viewed.object, change, this.#applying(viewed));
     const { applied, previous, refusal, written, context } = outcome;
     const failure: Failure | undefined =
       refusal !== undefined

@@ -1,8 +1,9 @@
+import { binaryText } from '../../../cluster/short-bytes.js';
 import { parseInteger } from '../../../cluster/version/decimal.js';
 
 /** An argument in upper case, for comparison with option names. One character for each byte. */
 export function keyword(argument: Buffer | undefined): string {
-  return argument === undefined ? '' : argument.toString('latin1').toUpperCase();
+  return argument === undefined ? '' : binaryText(argument).toUpperCase();
 }
 
 export const INT32_MIN = -(2n ** 31n);

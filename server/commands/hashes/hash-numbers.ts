@@ -1,4 +1,5 @@
 /** `HINCRBY` and `HINCRBYFLOAT`. The field keeps its expiry. */
+import { binaryText } from '../../../cluster/short-bytes.js';
 import {
   type Decimal,
   decimalText,
@@ -34,13 +35,13 @@ export const hashNumberCommands: readonly CommandRow[] = [
     summary: 'Add to the integer of a field of a hash',
     check: (args) => (parseInteger(args[3]) === undefined ? NOT_AN_INTEGER : undefined),
     run(hash, { args, out }) {
-      const field = args[2].toString('latin1');
+      const field = binaryText(args[2]);
       const held = hash.get(field);
       const before = held === undefined ? 0n : parseInteger(held);
       if (before === undefined) return 'ERR hash value is not an integer';
       const after = before + (parseInteger(args[3]) ?? 0n);
       if (!isInt64(after)) return WOULD_OVERFLOW;
-      hash.increase(field, Buffer.from(String(after)), args[3].toString('latin1'));
+      hash.increase(field, Buffer.from(String(after)), binaryText(args[3]));
       out.integer(after);
       return undefined;
     },
@@ -50,7 +51,7 @@ export const hashNumberCommands: readonly CommandRow[] = [
     summary: 'Add to the number of a field of a hash, exactly to 17 decimals',
     check: (args) => floatFault(args[3]),
     run(hash, { args, out }) {
-      const field = args[2].toString('latin1');
+      const field = binaryText(args[2]);
       const held = hash.get(field);
       const before = held === undefined ? ZERO : parseDecimal(held);
       const by = parseDecimal(args[3]);

@@ -1,4 +1,5 @@
 /** Commands that read and write fields of a hash. */
+import { binaryText } from '../../../cluster/short-bytes.js';
 import { elementScan, isPacked } from '../../collections/element-scan.js';
 import type { KeyFunction } from '../../collections/key-function.js';
 import { HASH, type Keyed } from '../../collections/keyed.js';
@@ -20,7 +21,7 @@ function pairsOnly(name: string): (args: readonly Buffer[]) => string | undefine
 function* setFields(hash: Keyed, args: readonly Buffer[]): Work<number> {
   let added = 0;
   for (let at = 2; at < args.length; at += 2) {
-    if (hash.set(args[at].toString('latin1'), args[at + 1])) added++;
+    if (hash.set(binaryText(args[at]), args[at + 1])) added++;
     if (at % ITEMS_A_STEP === 0) yield;
   }
   return added;
@@ -31,7 +32,7 @@ function countFields(counts: (hash: Keyed, field: string) => boolean): HashRun {
   return function* (hash, { args, out }) {
     let count = 0;
     yield* eachOf(args.slice(2), (field) => {
-      if (counts(hash, field.toString('latin1'))) count++;
+      if (counts(hash, binaryText(field))) count++;
     });
     out.integer(count);
     return undefined;
@@ -69,7 +70,7 @@ export const hashCommands: readonly CommandRow[] = [
     name: 'hsetnx',
     summary: 'Set a field of a hash, only if it does not exist',
     run(hash, { args, out }) {
-      const field = args[2].toString('latin1');
+      const field = binaryText(args[2]);
       out.integer(!hash.has(field) && hash.set(field, args[3]) ? 1 : 0);
       return undefined;
     },
@@ -78,7 +79,7 @@ export const hashCommands: readonly CommandRow[] = [
     name: 'hget',
     summary: 'Get the value of a field of a hash',
     run(hash, { args, out }) {
-      writeValue(out, hash, args[2].toString('latin1'));
+      writeValue(out, hash, binaryText(args[2]));
       return undefined;
     },
   }),
@@ -87,7 +88,7 @@ export const hashCommands: readonly CommandRow[] = [
     complexity: 'O(N) where N is the number of fields being requested.',
     summary: 'Get the values of several fields of a hash',
     run(hash, { args, out }) {
-      const fields = args.slice(2).map((field) => field.toString('latin1'));
+      const fields = args.slice(2).map((field) => binaryText(field));
       const fault = replyFault(fields.map((field) => hash.get(field)?.length ?? 0));
       if (fault !== undefined) return fault;
       out.array(fields.length);
@@ -118,7 +119,7 @@ export const hashCommands: readonly CommandRow[] = [
     name: 'hstrlen',
     summary: 'Get the length of the value of a field of a hash',
     run(hash, { args, out }) {
-      out.integer(hash.get(args[2].toString('latin1'))?.length ?? 0);
+      out.integer(hash.get(binaryText(args[2]))?.length ?? 0);
       return undefined;
     },
   }),

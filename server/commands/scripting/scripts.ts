@@ -1,5 +1,6 @@
 /** `EVAL` and its kin, and `SCRIPT`. A script is one step, as a transaction is. */
 
+import { binaryText } from '../../../cluster/short-bytes.js';
 import { scriptHeading } from '../../scripting/headings.js';
 import { sha1 } from '../../scripting/host-functions.js';
 import type { Script } from '../../scripting/script-host.js';
@@ -11,19 +12,29 @@ import { engine, keyCount, killLong, runScript } from './run-script.js';
 import { READ_KEYS, SCRIPT_KEYS, UNTOLD } from './script-keys.js';
 
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
+const SHORT_BYTES_MAX = 1024;
 const SHA = /^[0-9a-f]{40}$/;
 
 function evaluating(isReadonly: boolean): Handler {
-  return (call) => {
-    const text = Buffer.from(call.args[1]);
-    run(call, { sha: sha1(text), text }, isReadonly);
-  };
+  return (call) => run(call, scriptOf(call.args[1]), isReadonly);
+}
+
+/** Short scripts that were sent lately, by their length. Clients send the same ones again and again, and a hash takes longer than a command. */
+const lately = new Map<number, Script>();
+
+function scriptOf(sent: Buffer): Script {
+  const known = lately.get(sent.length);
+  if (known?.text.equals(sent) === true) return known;
+  const text = Buffer.from(sent);
+  const script = { sha: sha1(text), text };
+  if (text.length <= SHORT_BYTES_MAX) lately.set(text.length, script);
+  return script;
 }
 
 function evaluatingKnown(isReadonly: boolean): Handler {
   return (call) => {
     const { server, connection, slot, args } = call;
-    const sha = args[1].toString('latin1').toLowerCase();
+    const sha = binaryText(args[1]).toLowerCase();
     const known = server.node.scripts.get(sha);
     if (known !== undefined) return run(call, { sha, text: known }, isReadonly);
     if (!SHA.test(sha)) return refuse(server, slot, NO_SCRIPT);

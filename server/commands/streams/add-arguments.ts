@@ -1,5 +1,7 @@
 /** The arguments of `XADD` and `XTRIM`. */
+
 import { createHash } from 'node:crypto';
+import { binaryText } from '../../../cluster/short-bytes.js';
 import type { Insertion } from '../../collections/producers.js';
 import { INVALID_ID, LOWEST_ID, parseId, parseOpenId } from '../../collections/stream-id.js';
 import type { Trim, Unacknowledged } from '../../collections/stream-trim.js';
@@ -20,6 +22,11 @@ export const UNACKNOWLEDGED: ReadonlyMap<string, Unacknowledged> = new Map([
   ['KEEPREF', 'pending'],
   ['DELREF', 'forgotten'],
   ['ACKED', 'kept'],
+]);
+
+const NAMING_WORDS: ReadonlyMap<string, number> = new Map([
+  ['IDMPAUTO', 1],
+  ['IDMP', 2],
 ]);
 
 /** `ms`: an id with this time, which is made behind the others. */
@@ -80,7 +87,7 @@ export function readAdding(args: readonly Buffer[]): Adding | string {
 
 /** How many words follow, if a producer names its entry there. */
 function wordsOfName(args: readonly Buffer[], at: number): number {
-  const words = { IDMPAUTO: 1, IDMP: 2 }[keyword(args[at])] ?? 0;
+  const words = NAMING_WORDS.get(keyword(args[at])) ?? 0;
   return args.length - 1 - at >= words ? words : 0;
 }
 
@@ -141,7 +148,7 @@ function readOption(args: readonly Buffer[], start: number, options: Options): n
   }
   if (word !== 'MAXLEN' && word !== 'MINID') return undefined;
   if (options.to !== undefined) return TWO_STRATEGIES;
-  const sign = more >= 2 ? args[start + 1].toString('latin1') : '';
+  const sign = more >= 2 ? binaryText(args[start + 1]) : '';
   options.isRough = sign === '~';
   const at = sign === '~' || sign === '=' ? start + 2 : start + 1;
   if (word === 'MINID') {
@@ -168,7 +175,7 @@ function trimOf({ to, isRough, limit = LIMIT, unacknowledged = 'pending' }: Opti
 
 /** Undefined: it is none. */
 function newId(argument: Buffer): NewId | undefined {
-  if (argument.toString('latin1') === '*') return 'next';
+  if (binaryText(argument) === '*') return 'next';
   const ms = parseOpenId(argument);
   if (ms !== undefined) return { ms };
   const id = parseId(argument);

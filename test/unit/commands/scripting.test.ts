@@ -251,3 +251,8 @@ test('whatever a script may ask for is answered at once, also with many keys', a
     t.notRegex(reply, /not allowed from script/, `${words.slice(0, 8).join(' ').slice(0, 200)}`);
   }
 });
+
+test.serial('scripts of the same length are told apart', async (t) => {
+  const client = await (await serverOf(t)).connect();
+  for (const number of [1, 2, 2, 1]) t.is(await run(client, `return ${number}`, '0'), `:${number}\r\n`);
+});
