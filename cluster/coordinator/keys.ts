@@ -54,12 +54,14 @@ export type RunTurn = (within: Keys, end: () => void) => void;
  */
 export interface Keys {
   /**
-   * In a transaction: the keys that it was asked for and has not taken. It then runs again, with these. Undefined: this asks
-   * the cluster for any key.
+   * In a transaction: the keys that it was asked for and has not taken. It goes on with assumptions for them, and runs again if one is wrong.
+   * Undefined: this asks the cluster for any key.
    */
   readonly missing: readonly Address[] | undefined;
-  /** In a transaction: whether it was asked for a key of which this node knows nothing either. What runs here should end now. */
+  /** In a transaction: whether it was asked for a key of which it can assume nothing. What runs here should end now, and runs again. */
   readonly isStuck: boolean;
+  /** Only where keys are `missing`: what runs here ends early, and has to run again when they are taken. */
+  givesUp(): void;
   /**
    * Whether nobody else waits for what runs here. If not, it should end at once: what it has done is undone, and it runs again alone. To be
    * asked by what takes long.

@@ -67,6 +67,10 @@ export class WatchedKeys implements Keys {
     return this.#keys.ahead;
   }
 
+  givesUp(): void {
+    this.#keys.givesUp();
+  }
+
   runsAlone(): boolean {
     return this.#keys.runsAlone();
   }

@@ -32,7 +32,7 @@ export interface ScriptJob {
   readonly args: readonly Buffer[];
   /** The request that asks for it. */
   readonly command: readonly Buffer[];
-  readonly within: Pick<Keys, 'missing' | 'runsAlone' | 'savepoint'>;
+  readonly within: Pick<Keys, 'missing' | 'givesUp' | 'runsAlone' | 'savepoint'>;
   readonly reply: ReplyBuffer;
   readonly clock: { monotonicUs(): number };
   /** `lua-time-limit`. */
@@ -103,6 +103,7 @@ export class ScriptRunner {
     }
     if (job.within.missing?.length !== 0) sliced.guessesSinceUs ??= pace.usedUs;
     const hasGuessedEnough = pace.usedUs - (sliced.guessesSinceUs ?? pace.usedUs) > GUESSING_US_MAX;
+    if (hasGuessedEnough) job.within.givesUp();
     if (hasGuessedEnough || (pace.isLong && !this.#goesOnAlone(job))) {
       this.#drop(sliced, undefined);
       return;
@@ -164,7 +165,9 @@ export class ScriptRunner {
     undo?.();
     job.begin();
     // It may go on for ever on what is only a guess.
-    if (within.missing?.length !== 0 || !this.#goesOnAlone(job)) {
+    const isGuessing = within.missing?.length !== 0;
+    if (isGuessing) within.givesUp();
+    if (isGuessing || !this.#goesOnAlone(job)) {
       job.end();
       return;
     }

@@ -1,6 +1,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { KeyLines } from '../../cluster/coordinator/leading/key-lines.js';
 import { TakenKeys } from '../../cluster/coordinator/transaction/taken-keys.js';
+import { ViewedKeys } from '../../cluster/coordinator/transaction/viewed-keys.js';
 import { BUSY_MS } from './busy.js';
 import { SCENES, simulateTransfers, type TransfersOptions } from './transfers.js';
 
@@ -70,6 +71,17 @@ test.serial('a lead that gives keys to others too early is found out', async (t)
     });
   };
   await findsBroken(t, TakenKeys.prototype, 'take', tooEarly, { load: 'appended', troubles: ['pauses'] }, LOST);
+});
+
+test.serial('a transaction that believes what it has assumed is found out', async (t) => {
+  const { add } = ViewedKeys.prototype;
+  const believing: ViewedKeys['add'] = function (this: ViewedKeys, { counter, keys }, lend) {
+    const isLater = this.size > 0;
+    const believed = keys.map((key) => (isLater ? (this.assume(key.address)?.taken ?? key) : key));
+    return add.call(this, { counter, keys: believed }, lend);
+  };
+  const scene = { load: 'appended', troubles: ['pauses'], namesOneKey: true } as const;
+  await findsBroken(t, ViewedKeys.prototype, 'add', believing, scene, LOST);
 });
 
 test.serial('leads that know only of their own keys are found out', async (t) => {

@@ -17,11 +17,28 @@ export interface TransfersOptions {
   readonly durationMs: number;
   readonly load: keyof typeof LOADS;
   readonly troubles: readonly TroubleKind[];
+  /** Transactions name their first key only, as scripts may. */
+  readonly namesOneKey?: true;
   readonly tampering?: Tampering;
 }
 
 /** What is run together: each load under what its promises bear. */
-export const SCENES: Readonly<Record<string, Pick<TransfersOptions, 'load' | 'troubles'>>> = {
+export const SCENES: Readonly<Record<string, Pick<TransfersOptions, 'load' | 'troubles' | 'namesOneKey'>>> = {
+  'transactions on keys that they do not name come one after the other while clocks are wrong': {
+    load: 'appended',
+    troubles: ['pauses', 'wrongClocks'],
+    namesOneKey: true,
+  },
+  'nothing is lost of transactions on keys that they do not name, while nodes join and leave': {
+    load: 'merged',
+    troubles: ['members'],
+    namesOneKey: true,
+  },
+  'what is moved between keys that are not named adds up while nodes are killed and disks are nearly full': {
+    load: 'moved',
+    troubles: ['kills', 'fullDisks'],
+    namesOneKey: true,
+  },
   'transactions come one after the other while nodes stand still for a moment and clocks are wrong': {
     load: 'merged',
     troubles: ['pauses', 'wrongClocks'],
@@ -83,7 +100,7 @@ interface Attempt extends Transaction {
 }
 
 export async function simulateTransfers(asked: TransfersOptions): Promise<TransfersResult> {
-  const { seed, durationMs, load, troubles, tampering = {} } = asked;
+  const { seed, durationMs, load, troubles, namesOneKey = false, tampering = {} } = asked;
   const random = new Prng(seed);
   const isSteady = troubles.every((kind) => TROUBLES[kind].isSteady);
   const isElastic = troubles.includes('members');
@@ -114,9 +131,10 @@ export async function simulateTransfers(asked: TransfersOptions): Promise<Transf
     const isAsked = small.ask<Failure | 'none'>(
       machine,
       (session, answer) => {
-        const wanted = plan.keys.map((key) => ({ address: cluster.addressOf(key), reads: true }));
+        const named = namesOneKey ? plan.keys.slice(0, 1) : plan.keys;
+        const wanted = named.map((key) => ({ address: cluster.addressOf(key), reads: true }));
         const run = (within: Keys, end: () => void): void => void transfer(within, load, plan, attempt.saw).then(end);
-        session.turn(wanted, run, (failure) => answer(failure ?? 'none'));
+        session.turn(wanted, run, (failure) => answer(failure ?? 'none'), namesOneKey);
       },
       ended,
     );

@@ -25,7 +25,7 @@ import type { Policy, RowPut, SpreadDone } from '../copies/row-put.js';
 import { spread, spreadApart, spreadKnown } from '../copies/spread.js';
 import type { ClientPut, Keys, LongRead, ModifyDone, PutsDone, RunTurn, WriteDone } from '../keys.js';
 import { SharedOutcome } from '../outcome.js';
-import type { JointOperation, Lacked, Place } from '../transaction/joint-operation.js';
+import type { JointOperation, Place, Ran } from '../transaction/joint-operation.js';
 import { eachOnce, type WantedKey } from '../transaction/taken.js';
 import { View } from '../transaction/view.js';
 import { ClientChanges } from './client-changes.js';
@@ -58,6 +58,10 @@ export class Session implements Keys {
 
   get isStuck(): false {
     return false;
+  }
+
+  givesUp(): void {
+    throw new Error('only who lacks keys of a transaction can give up');
   }
 
   runsAlone(): true {
@@ -283,14 +287,14 @@ export class Session implements Keys {
       keys,
       run: (taken, isAlone) => {
         const view = taken && new View(this.#node, this, taken, isAlone);
-        let lacked: Lacked | undefined;
-        let resolve: ((lacked: Lacked) => void) | undefined;
+        let ran: Ran | undefined;
+        let resolve: ((ran: Ran) => void) | undefined;
         run(view ?? new Session(this.#node), () => {
-          lacked = view?.isToBeAlone === true ? 'alone' : (view?.missing ?? []);
-          resolve?.(lacked);
+          ran = view?.isToBeAlone === true ? 'alone' : (view ?? { missing: [], isStuck: false });
+          resolve?.(ran);
         });
         return (
-          lacked ??
+          ran ??
           new Promise((ended) => {
             resolve = ended;
           })

@@ -9,8 +9,16 @@ export interface Place {
   readonly at: number;
 }
 
-/** The keys that an operation has lacked: then only a later run takes effect. 'alone': it takes long, and has to run by itself. */
-export type Lacked = readonly Address[] | 'alone';
+/** What a run has lacked. */
+export interface Lacked {
+  /** The keys that were not taken. The run stands if they turn out to be as assumed. */
+  readonly missing: readonly Address[];
+  /** It has ended early for want of them, and has to run again in any case. */
+  readonly isStuck: boolean;
+}
+
+/** 'alone': it takes long, and has to run by itself. */
+export type Ran = Lacked | 'alone';
 
 /** An operation on several keys. */
 export interface JointOperation {
@@ -24,7 +32,7 @@ export interface JointOperation {
    * Runs it. Most end during the call, and need no promise. Without `keys` it asks the cluster for any key, and others may come between.
    * `isAlone`: no other operation waits for it. If it takes long and is not, it ends early, and has to run once more.
    */
-  readonly run: (keys: ViewedKeys | undefined, isAlone: boolean) => Lacked | Promise<Lacked>;
+  readonly run: (keys: ViewedKeys | undefined, isAlone: boolean) => Ran | Promise<Ran>;
   /** Hears why the operation could not run, or why what it wrote may not have taken effect. */
   readonly done: (failure: Failure | undefined) => void;
 }

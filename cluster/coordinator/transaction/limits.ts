@@ -26,6 +26,8 @@ export const HELD_MS = 200;
 /** So many operations run in one transaction, for so long: then what they have done is written, and others have their turn. */
 export const TOGETHER_MAX = 128;
 export const TOGETHER_MS_MAX = 20;
+/** After so many wrong assumptions in one transaction, no operation builds on those of another one. */
+export const WRONG_ASSUMPTIONS_MAX = 2;
 /** How many keys of a transaction a lead reads at a time. */
 export const KEYS_READ_AT_ONCE = 256;
 /** How long nodes may remember a transaction that has ended everywhere. */

@@ -4,8 +4,8 @@ import type { Coordination } from '../coordination.js';
 import { LEAD_GONE_MS, LEADS_GONE_MAX, TURN_KEYS_MAX, TURN_RUNS_MAX } from '../limits.js';
 import { beforeWriting } from '../outcome.js';
 import type { JointOperation } from './joint-operation.js';
-import { TOGETHER_MS_MAX } from './limits.js';
-import { eachOnce, type WantedKey } from './taken.js';
+import { type Open, runOnKeys } from './run-on-keys.js';
+import { eachOnce } from './taken.js';
 import { LEAD_GONE, Transaction } from './transaction.js';
 import type { ViewedKeys } from './viewed-keys.js';
 
@@ -14,24 +14,11 @@ const TOO_MANY_KEYS: Failure = {
   reason: `it has needed keys that it does not name ${TURN_RUNS_MAX} times, one after the other`,
 };
 
-/** An operation that has not ended yet. */
-interface Open {
-  readonly operation: JointOperation;
-  /** With those that it has turned out to need. */
-  keys: readonly WantedKey[];
-  runs: number;
-  leadsGone: number;
-  /** Whether it takes so long that no other one should wait for it. */
-  isAlone: boolean;
-  /** Why a collection that its last run needed could not be opened. */
-  unopened?: Failure | undefined;
-}
-
 /** Resolves when all have ended. Never rejects. */
 export async function runTogether(node: Coordination, operations: readonly JointOperation[]): Promise<void> {
   node.counters.transactions += operations.length;
   const open = operations.map(
-    (operation): Open => ({ operation, keys: operation.keys, runs: 0, leadsGone: 0, isAlone: false }),
+    (operation): Open => ({ operation, keys: operation.keys, hasRun: false, lacks: 0, leadsGone: 0, isAlone: false }),
   );
   await runAll(node, open);
 }
@@ -65,13 +52,16 @@ async function runSome(node: Coordination, open: readonly Open[]): Promise<reado
     return [];
   }
   if (transaction === undefined || 'code' in transaction) return fail(node, open, transaction);
-  if (open.length === 1 && !transaction.hasLeads) return runOnTaken(node, open, transaction, await transaction.take());
+  const mayWait = open.length === 1 && !transaction.hasLeads && !wanted.some(({ isGuess }) => isGuess);
+  if (mayWait) return runOnTaken(node, open, transaction, await transaction.take());
   const free = await transaction.takeFree();
   if (free !== undefined) return runOnTaken(node, open, transaction, free);
   // Others have some of the keys. Nobody waits for what he does not need.
   const apart = byKeys(open);
   if (apart.length === 1) {
-    const next = Transaction.on(node, wanted);
+    // Whoever has the named keys may need the guessed ones, and could not go on.
+    const needed = open.flatMap(({ keys }) => keys.filter(({ isGuess }) => isGuess !== true));
+    const next = Transaction.on(node, eachOnce(needed));
     if (next === undefined || 'code' in next) return fail(node, open, next);
     return runOnTaken(node, open, next, await next.take());
   }
@@ -86,24 +76,14 @@ async function runOnTaken(
   keys: ViewedKeys | Failure,
 ): Promise<readonly Open[]> {
   if ('code' in keys) return fail(node, open, keys);
-  const ran: Open[] = [];
-  const { clock } = node.world;
-  const takenUs = clock.monotonicUs();
-  let isLate = false;
-  for (const one of open) {
-    isLate = ran.length > 0 && clock.monotonicUs() - takenUs > TOGETHER_MS_MAX * 1000;
-    if (isLate) break;
-    const hasRun = runOn(node, transaction, keys, one, open.length === 1);
-    if (hasRun !== true && !(await hasRun)) break;
-    ran.push(one);
-  }
-  const rest = open.slice(ran.length);
+  const { count, isLate } = await runOnKeys(node, transaction, keys, open);
+  const [ran, rest] = [open.slice(0, count), open.slice(count)];
   if (ran.length === 0) {
     // The first one lacks keys that others have. All are taken anew, in their order, so that nobody waits for ever.
     transaction.letGo();
     const [first, ...others] = open;
     if (first?.unopened !== undefined) return [...(await fail(node, [first], first.unopened)), ...others];
-    if (first === undefined || first.runs < TURN_RUNS_MAX) return open;
+    if (first === undefined || first.lacks < TURN_RUNS_MAX) return open;
     end(node, [first], TOO_MANY_KEYS);
     return others;
   }
@@ -142,42 +122,6 @@ function end(node: Coordination, open: readonly Open[], failure: Failure | undef
     if (failure?.code === 'Overloaded') node.counters.transactions_given_up++;
     operation.done(failure);
   }
-}
-
-/**
- * Runs an operation on the keys of a transaction, again and again until it has all that it needs. Returns false if it needs keys that others
- * have, and has done nothing then.
- */
-function runOn(
-  node: Coordination,
-  transaction: Transaction,
-  keys: ViewedKeys,
-  one: Open,
-  isAlone: boolean,
-): true | Promise<boolean> {
-  const undo = keys.savepoint();
-  one.unopened = undefined;
-  if (one.runs++ > 0) node.counters.transactions_run_again++;
-  const running = one.operation.run(keys, isAlone);
-  if (!(running instanceof Promise) && running.length === 0) return true;
-  const goOn = async (): Promise<boolean> => {
-    const lacked = await running;
-    if (lacked.length === 0) return true;
-    undo();
-    if (lacked === 'alone') {
-      one.isAlone = true;
-      return false;
-    }
-    const untaken = lacked.filter((address) => keys.get(address) === undefined);
-    const more = untaken.map((address): WantedKey => ({ address, reads: true }));
-    one.keys = [...one.keys, ...more];
-    const isTooMuch = one.runs >= TURN_RUNS_MAX || one.keys.length > TURN_KEYS_MAX;
-    if (isTooMuch || (more.length > 0 && !(await transaction.add(more)))) return false;
-    // A run ends at the first collection that is closed. Who has met one is not to run again for each of a hundred.
-    one.unopened = await keys.lendNow(one.runs > 1 ? one.keys.map(({ address }) => address) : lacked);
-    return one.unopened === undefined && runOn(node, transaction, keys, one, isAlone);
-  };
-  return goOn();
 }
 
 /** Those in one line are of one client, and have to take effect in their order. */

@@ -18,6 +18,8 @@ export interface WantedKey {
   readonly address: Address;
   /** Whether its value matters. If not, it is only overwritten. */
   readonly reads: boolean;
+  /** The operation has not named it, and may not need it. It is only taken along where nobody has to be waited for. */
+  readonly isGuess?: boolean;
   /** Whether the transaction's node is a replica, and so has the rows of a large collection itself. */
   readonly hasRows?: boolean;
   /** What the transaction's node held of it when it asked, if that can count as a read. */

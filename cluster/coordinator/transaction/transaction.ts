@@ -19,6 +19,7 @@
 import type { CallFault } from '../../background/peer-calls.js';
 import type { Failure } from '../../failure.js';
 import { type Address, elementsOf, NO_ADDRESS } from '../../ring/address.js';
+import type { NodeId } from '../../ring/ring.js';
 import { highestCounter, newestKind } from '../../version/encoded.js';
 import { COLLECTION } from '../../version/kinds.js';
 import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../../wire/limits.js';
@@ -33,6 +34,7 @@ import type { Coordination } from '../coordination.js';
 import { askAnyway } from '../leading/relay.js';
 import { beforeWriting, isNothingDone, ofPart } from '../outcome.js';
 import { countReachable, type Target } from '../target.js';
+import { assumedKey } from './assumed-key.js';
 import { commitAtAll, type Led, ownFirst, type SharedReplicas, sharedReplicas } from './commit-at-all.js';
 import { letGoAt } from './let-go.js';
 import {
@@ -73,9 +75,14 @@ export class Transaction {
   /** When it was asked last whether the leads keep its keys, and when it was for the last time that all did. */
   #askedUs: number;
   #heldUs: number;
-  readonly #keys = new ViewedKeys(() => this.#goesOn());
+  readonly #keys = new ViewedKeys(
+    () => this.#goesOn(),
+    (address) => assumedKey(this.#node, address, this.#actors),
+  );
   /** The leads that have given keys. */
   readonly #taken = new Set<Target>();
+  /** The actors under which they mint for missing keys. */
+  readonly #actors = new Map<NodeId, Buffer>();
   #writes = false;
 
   private constructor(node: Coordination, parts: Part[]) {
@@ -173,6 +180,8 @@ export class Transaction {
   /** Returns why the keys that a lead has given can't be used. */
   #view(part: Part, taken: Taken): Promise<Failure | undefined> {
     this.#taken.add(part.lead);
+    const absent = taken.keys.find(({ object }) => object === null);
+    if (absent !== undefined) this.#actors.set(part.lead.id, absent.actor);
     return this.#keys.add(taken, (...asked) => this.#lend(part, ...asked));
   }
 

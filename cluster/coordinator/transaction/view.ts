@@ -10,9 +10,8 @@ import type { Failure } from '../../failure.js';
 import type { CommandRequest, OpenKey } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
 import { readActor } from '../../version/actor.js';
-import { epochOfFlush } from '../../version/counter.js';
-import { newestKind, objectLength, type Written } from '../../version/encoded.js';
-import { COLLECTION, LARGE } from '../../version/kinds.js';
+import { newestKind, type Written } from '../../version/encoded.js';
+import { COLLECTION } from '../../version/kinds.js';
 import type { VersionVector } from '../../version/object.js';
 import type { KeysExpected } from '../../wire/messages.js';
 import { applyChange, type Change, heldIn } from '../changes/change.js';
@@ -37,11 +36,7 @@ export class View implements Keys {
   readonly #keys: ViewedKeys;
   readonly #nowMs: number;
   readonly missing: Address[] = [];
-  /**
-   * What this node has of missing keys. It may be old, but what runs on it is undone anyway, and tells of all other keys that it needs. So a
-   * script that goes through a hundred jobs runs two or three times, and not once for each.
-   */
-  #guesses: Map<string, ViewedKey> | undefined;
+  #missingNames: Set<string> | undefined;
   isStuck = false;
   readonly #isAlone: boolean;
   /** Whether the operation has to run again, alone. */
@@ -54,6 +49,10 @@ export class View implements Keys {
     this.#session = session;
     this.#keys = keys;
     this.#nowMs = node.world.clock.nowMs();
+  }
+
+  givesUp(): void {
+    this.isStuck = true;
   }
 
   runsAlone(): boolean {
@@ -141,7 +140,7 @@ export class View implements Keys {
   }
 
   isOpen(address: Address): boolean {
-    const viewed = this.#keys.get(address) ?? this.#guesses?.get(address.name);
+    const viewed = this.#viewed(address);
     return viewed !== undefined && (viewed.lent !== undefined || this.#opened(viewed)?.isMissing === false);
   }
 
@@ -191,7 +190,10 @@ export class View implements Keys {
   }
 
   #miss(address: Address): void {
-    if (!this.missing.some(({ name }) => name === address.name)) this.missing.push(address);
+    this.#missingNames ??= new Set();
+    if (this.#missingNames.has(address.name)) return;
+    this.#missingNames.add(address.name);
+    this.missing.push(address);
   }
 
   /** Runs a command on a large collection. */
@@ -230,24 +232,12 @@ export class View implements Keys {
   }
 
   #viewed(address: Address): ViewedKey | undefined {
-    return this.#keys.get(address) ?? this.#guesses?.get(address.name) ?? this.#guess(address);
-  }
-
-  #guess(address: Address): ViewedKey | undefined {
+    const taken = this.#keys.get(address);
+    if (taken !== undefined) return taken;
     this.#miss(address);
-    const { replica } = this.#node;
-    const held = replica.peek(address);
-    if (held === undefined || (held !== null && newestKind(held) === LARGE)) {
-      this.isStuck = true;
-      return undefined;
-    }
-    const object = held === null ? null : Buffer.from(held.subarray(0, objectLength(held)));
-    const absentEpoch = epochOfFlush(replica.flushedUpTo(address.db));
-    const taken = { address, object, actor: Buffer.from(replica.mintingActor(held)), absentEpoch };
-    const guess: ViewedKey = { taken, object, lent: undefined, opened: undefined };
-    this.#guesses ??= new Map();
-    this.#guesses.set(address.name, guess);
-    return guess;
+    const assumed = this.#keys.assume(address);
+    if (assumed === undefined) this.isStuck = true;
+    return assumed;
   }
 
   #write(viewed: ViewedKey, context: VersionVector | undefined, written: readonly Written[]): Failure | undefined {

@@ -4,6 +4,7 @@ import type { OpenKey } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { LentKey } from '../leading/runs-turns.js';
+import { isAsAssumed } from './assumed-key.js';
 import type { Taken, TakenKey } from './taken.js';
 
 /** A key of a transaction, and what has become of it. */
@@ -16,6 +17,8 @@ export interface ViewedKey {
   lendLater?: Lend | undefined;
   /** A collection of one row, on which commands run one after the other. What they have written is not in `object` yet. */
   opened: OpenKey | undefined;
+  /** Whether commands have run on it before it was taken. */
+  readonly isAssumed?: true;
 }
 
 /** Opens a large collection whose rows this node has. Undefined: the key holds none, or it resolves to that: it is not open, nor needed. */
@@ -31,19 +34,54 @@ export class ViewedKeys {
   /** What undoes each change, in their order. */
   readonly #undo: (() => void)[] = [];
   readonly #keys = new Map<string, ViewedKey>();
+  /** Not taken yet. */
+  readonly #assumed = new Map<string, ViewedKey>();
+  readonly #assume: (address: Address) => Taken | undefined;
   /** The counter of the next dot: above all that the leads have minted for these keys. */
   #counter = 0;
   /** To be called by what takes long, again and again: others may not have the keys meanwhile. */
   readonly goesOn: () => void;
 
-  constructor(goesOn: () => void) {
+  /** `assume`: what the lead of a key would probably give. */
+  constructor(goesOn: () => void, assume: (address: Address) => Taken | undefined) {
     this.goesOn = goesOn;
+    this.#assume = assume;
+  }
+
+  /** How many keys are taken. */
+  get size(): number {
+    return this.#keys.size;
+  }
+
+  /** A key that is not taken, as it probably is. Nothing that is made of it is written, unless its lead gives the same. */
+  assume(address: Address): ViewedKey | undefined {
+    const known = this.#assumed.get(address.name);
+    if (known !== undefined) return known;
+    const assumed = this.#assume(address);
+    if (assumed === undefined) return undefined;
+    const [taken] = assumed.keys;
+    this.#counter = Math.max(this.#counter, assumed.counter);
+    const viewed: ViewedKey = { taken, object: taken.object, lent: undefined, opened: undefined, isAssumed: true };
+    this.#assumed.set(address.name, viewed);
+    return viewed;
+  }
+
+  /** Whether the key is taken by now, and was as assumed. */
+  readonly wasAssumed = (address: Address): boolean => this.get(address)?.isAssumed === true;
+
+  forgetAssumed(): void {
+    this.#assumed.clear();
   }
 
   /** A lead has given more keys. `lend` opens large collections. Returns why it could not. */
   async add({ counter, keys }: Taken, lend: Lend): Promise<Failure | undefined> {
     this.#counter = Math.max(this.#counter, counter);
     for (const taken of keys) {
+      const assumed = this.#assumed.get(taken.address.name);
+      if (assumed !== undefined && isAsAssumed(taken, assumed.taken)) {
+        this.#keys.set(taken.address.name, assumed);
+        continue;
+      }
       const viewed: ViewedKey = { taken, object: taken.object, lent: undefined, opened: undefined };
       const lending = lend(taken, this.mint, false);
       const failure = lending && this.#took(viewed, await lending, lend);

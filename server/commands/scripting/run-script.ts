@@ -69,7 +69,11 @@ export function runScript(
   const expected = usualKeys.expect(name, texts(keys), texts(args.slice(firstArgument)));
   const usual = expected.names.map((key) => Buffer.from(key, 'latin1'));
   let unused = new Set<string>();
-  const wanted = [...keys, ...usual].map((key) => ({ address: connection.addressOf(key), reads: true }));
+  const wanted = [...keys, ...usual].map((key, at) => ({
+    address: connection.addressOf(key),
+    reads: true,
+    isGuess: at >= count,
+  }));
   const reply = connection.replies.newBuffer();
   reply.resp = slot.resp;
   let isTooOld = false;

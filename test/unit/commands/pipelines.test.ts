@@ -138,3 +138,18 @@ test('a script that goes through many keys which it does not name runs a few tim
   const runs = /transactions_run_again:(\d+)/.exec((await client?.ask('INFO dynamo')) ?? '')?.[1];
   t.true(Number(runs) < 20, `it ran ${runs} times more`);
 });
+
+test('scripts on keys that they do not name run once, where the leads hold what their node holds', async (t) => {
+  const cluster = await LiveServer.startCluster(3);
+  t.teardown(() => Promise.all(cluster.map((server) => server.stop())));
+  const client = await cluster[0]?.connect();
+  const jobs = Array.from({ length: 60 }, (_, at) => `job:${(at * 37) % 60}`);
+  await client?.ask(`RPUSH jobs ${jobs.join(' ')}`);
+  const count = 'return redis.call("hincrby", redis.call("lpop", KEYS[1]), "tries", 1)';
+  const all = jobs.map(() => `EVAL '${count}' 1 jobs`).join('\r\n');
+  t.is(await client?.ask(all), ':1\r\n'.repeat(jobs.length));
+  await client?.ask(`RPUSH jobs ${jobs.join(' ')}`);
+  t.is(await client?.ask(all), ':2\r\n'.repeat(jobs.length));
+  t.regex((await client?.ask('INFO dynamo')) ?? '', /transactions_run_again:0\r/);
+  t.is(await (await cluster[1]?.connect())?.ask('HGET job:37 tries'), '$1\r\n2\r\n');
+});
