@@ -38,6 +38,7 @@ import { Turns } from './coordinator/leading/turns.js';
 import { UnreadTogether } from './coordinator/leading/unread-together.js';
 import { Routes } from './coordinator/routes.js';
 import { answerTransaction } from './coordinator/transaction/answer.js';
+import { Guests } from './coordinator/transaction/guests.js';
 import { TakenKeys } from './coordinator/transaction/taken-keys.js';
 import { Transactions } from './coordinator/transaction/transactions.js';
 import type { KeptDatabases } from './databases/database-message.js';
@@ -157,6 +158,8 @@ export class ClusterNode {
   readonly messages: Messages;
   /** The scripts that clients have sent. */
   readonly scripts: ScriptBook;
+  /** The scripts that other nodes have this one run. */
+  readonly guests: Guests;
   /** The libraries of functions. */
   readonly libraries: SharedTexts;
   /** The rules of the users that somebody has changed while the cluster ran. */
@@ -409,6 +412,7 @@ export class ClusterNode {
       putLatency: this.#governor.watching(world.latencies.recorder('coordinator put')),
       isMember: (actor) => this.#isMember(actor),
     };
+    this.guests = new Guests(this.#coordination, () => this.openSession());
     this.gaps = new GapFilling(this.#coordination, this.#governor, world.latencies.recorder('coordinator copy'));
     const { tombstoneGraceMs, clockDriftMaxMs } = options;
     const ageMs = reapingAgeMs(tombstoneGraceMs, clockDriftMaxMs);
@@ -546,6 +550,7 @@ export class ClusterNode {
     queries.on(QUERY_KIND.users, this.users.answer);
     queries.on(QUERY_KIND.following, this.following.answer);
     queries.on(QUERY_KIND.transaction, answerTransaction(this.#coordination));
+    queries.on(QUERY_KIND.operations, this.guests.answer);
     queries.on(QUERY_KIND.collection, answerSummaries(this.#coordination));
     queries.on(QUERY_KIND.clientPorts, this.portBook.answer);
     queries.on(QUERY_KIND.keyspaces, this.keyspaceAgreement.answer);

@@ -8,6 +8,7 @@ import type { KeysExpected } from '../wire/messages.js';
 import type { Change } from './changes/change.js';
 import type { CommandDone } from './changes/command.js';
 import type { ReadDone } from './copies/get.js';
+import type { Portable } from './transaction/joint-operation.js';
 import type { WantedKey } from './transaction/taken.js';
 
 /**
@@ -103,12 +104,13 @@ export interface Keys {
    * Runs an operation on several keys as one step: earlier changes of them by anybody have ended, and later ones wait.
    * `run` asks `within` for the keys, and calls `end`. What it has written then takes effect together. `done` hears why it
    * could not run, or why what it wrote may not have taken effect. `mayNeedMore`: it may use other keys too. Those of one client then run
-   * one after the other.
+   * one after the other. `portable`: it may run at another node.
    */
   turn(
     wanted: readonly WantedKey[],
     run: RunTurn,
     done: (failure: Failure | undefined) => void,
     mayNeedMore?: boolean,
+    portable?: Portable,
   ): void;
 }

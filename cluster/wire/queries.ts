@@ -34,6 +34,7 @@ export const QUERY_KIND = {
   following: 30,
   makeSafe: 31,
   insight: 32,
+  operations: 33,
 } as const;
 
 /**

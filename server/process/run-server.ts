@@ -8,6 +8,7 @@ import { AccessControl } from '../acl/access-control.js';
 import { CommandTable } from '../catalogue/command-table.js';
 import { openKeysWith } from '../collections/key-function.js';
 import { answerStatus } from '../commands/dynamo/dynamo-status.js';
+import { receiveScripts } from '../commands/scripting/sent-scripts.js';
 import { commandRows, keyFunctions } from '../commands/table.js';
 import { cacheBytes } from '../config/cache-bytes.js';
 import type { Config } from '../config/config.js';
@@ -96,6 +97,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   });
   answerStatus(server);
   const listener = new ClientListener(world, clients, limits, new Dispatcher(server, commands));
+  receiveScripts(server, () => listener.standIn());
   // Nobody is to log in here who was deleted while this node was away.
   await node.usersHeard();
   const port = await listenForClients(listener, config, security);
@@ -113,7 +115,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
     follower.stop();
     givingBack.stop();
     await page?.close();
-    await listener.close(CLIENT_GRACE_MS);
+    await Promise.all([listener.close(CLIENT_GRACE_MS), node.guests.close()]);
     security.close();
     server.close();
     await node.close();

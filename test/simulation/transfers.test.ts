@@ -1,5 +1,6 @@
 import test, { type ExecutionContext } from 'ava';
 import { KeyLines } from '../../cluster/coordinator/leading/key-lines.js';
+import { Sending } from '../../cluster/coordinator/transaction/sending.js';
 import { TakenKeys } from '../../cluster/coordinator/transaction/taken-keys.js';
 import { ViewedKeys } from '../../cluster/coordinator/transaction/viewed-keys.js';
 import { BUSY_MS } from './busy.js';
@@ -82,6 +83,16 @@ test.serial('a transaction that believes what it has assumed is found out', asyn
   };
   const scene = { load: 'appended', troubles: ['pauses'], namesOneKey: true } as const;
   await findsBroken(t, ViewedKeys.prototype, 'add', believing, scene, LOST);
+});
+
+test.serial('a node that also runs what it has sent to a lead is found out', async (t) => {
+  const { send } = Sending.prototype;
+  const twice: Sending['send'] = function (this: Sending, parcel) {
+    const operations = parcel.operations.map((operation) => ({ ...operation, done: () => undefined }));
+    return send.call(this, { ...parcel, operations }).then(() => false);
+  };
+  const scene = { load: 'appended', troubles: ['pauses'], arePortable: true } as const;
+  await findsBroken(t, Sending.prototype, 'send', twice, scene, /^twice/);
 });
 
 test.serial('leads that know only of their own keys are found out', async (t) => {

@@ -3,6 +3,7 @@
  * the transactions do, `troubles.ts` what happens to the nodes.
  */
 import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Guest, ReceiveGuest } from '../../cluster/coordinator/transaction/guests.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Transaction } from './contradictions.js';
 import type { Tampering } from './machine.js';
@@ -19,11 +20,26 @@ export interface TransfersOptions {
   readonly troubles: readonly TroubleKind[];
   /** Transactions name their first key only, as scripts may. */
   readonly namesOneKey?: true;
+  /** They may run at other nodes than those of their clients, as scripts may. */
+  readonly arePortable?: true;
   readonly tampering?: Tampering;
 }
 
 /** What is run together: each load under what its promises bear. */
-export const SCENES: Readonly<Record<string, Pick<TransfersOptions, 'load' | 'troubles' | 'namesOneKey'>>> = {
+export const SCENES: Readonly<Record<string, Omit<TransfersOptions, 'seed' | 'durationMs'>>> = {
+  'transactions that are sent to leads are there once, and in one order, while nodes stand still until others have taken their place':
+    { load: 'appended', troubles: ['freezes'], arePortable: true },
+  'a transaction that is sent to a lead takes effect as a whole or not at all, whichever node is killed meanwhile': {
+    load: 'merged',
+    troubles: ['kills'],
+    arePortable: true,
+  },
+  'nothing is lost of transactions that are sent to leads while one node after the other is cut off': {
+    load: 'merged',
+    troubles: ['cutsOff'],
+    namesOneKey: true,
+    arePortable: true,
+  },
   'transactions on keys that they do not name come one after the other while clocks are wrong': {
     load: 'appended',
     troubles: ['pauses', 'wrongClocks'],
@@ -94,13 +110,13 @@ const RECONNECT_US = 50_000;
 const ANSWER_US_MAX = 30_000_000;
 
 /** What the client of a transaction knows of it. */
-interface Attempt extends Transaction {
+interface Attempt extends Transaction, Plan {
   endUs: number | undefined;
   readonly saw: Map<string, readonly string[]>;
 }
 
 export async function simulateTransfers(asked: TransfersOptions): Promise<TransfersResult> {
-  const { seed, durationMs, load, troubles, namesOneKey = false, tampering = {} } = asked;
+  const { seed, durationMs, load, troubles, namesOneKey = false, arePortable = false, tampering = {} } = asked;
   const random = new Prng(seed);
   const isSteady = troubles.every((kind) => TROUBLES[kind].isSteady);
   const isElastic = troubles.includes('members');
@@ -114,9 +130,22 @@ export async function simulateTransfers(asked: TransfersOptions): Promise<Transf
   const { cluster, scheduler, violations } = small;
   await small.open();
   const attempts: Attempt[] = [];
+  const operationOf = (attempt: Attempt): Pick<Guest, 'wanted' | 'run'> => ({
+    wanted: attempt.keys
+      .slice(0, namesOneKey ? 1 : undefined)
+      .map((key) => ({ address: cluster.addressOf(key), reads: true })),
+    run: (within, end) => void transfer(within, load, attempt, attempt.saw).then(end),
+  });
+  const receive: ReceiveGuest = (name) =>
+    Promise.resolve({
+      ...operationOf(attempts[Number(name.toString())]),
+      answer: (failure) => Buffer.from(failure?.code ?? ''),
+    });
+  const isDone = (answer: Buffer): boolean => answer.length === 0;
 
   const act = (chance: Prng): void => {
     if (small.isOver) return;
+    if (arePortable) for (const { node } of cluster.machines) node?.guests.receiveBy(receive);
     const machine = chance.pick(cluster.machines);
     const plan = draw(chance, load, `${attempts.length}`);
     const attempt: Attempt = { ...plan, saw: new Map(), startUs: scheduler.nowUs, endUs: undefined };
@@ -131,10 +160,9 @@ export async function simulateTransfers(asked: TransfersOptions): Promise<Transf
     const isAsked = small.ask<Failure | 'none'>(
       machine,
       (session, answer) => {
-        const named = namesOneKey ? plan.keys.slice(0, 1) : plan.keys;
-        const wanted = named.map((key) => ({ address: cluster.addressOf(key), reads: true }));
-        const run = (within: Keys, end: () => void): void => void transfer(within, load, plan, attempt.saw).then(end);
-        session.turn(wanted, run, (failure) => answer(failure ?? 'none'), namesOneKey);
+        const { wanted, run } = operationOf(attempt);
+        const portable = arePortable ? { request: () => Buffer.from(plan.name), answered: isDone } : undefined;
+        session.turn(wanted, run, (failure) => answer(failure ?? 'none'), namesOneKey, portable);
       },
       ended,
     );

@@ -25,7 +25,7 @@ import type { Policy, RowPut, SpreadDone } from '../copies/row-put.js';
 import { spread, spreadApart, spreadKnown } from '../copies/spread.js';
 import type { ClientPut, Keys, LongRead, ModifyDone, PutsDone, RunTurn, WriteDone } from '../keys.js';
 import { SharedOutcome } from '../outcome.js';
-import type { JointOperation, Place, Ran } from '../transaction/joint-operation.js';
+import type { JointOperation, Place, Portable, Ran } from '../transaction/joint-operation.js';
 import { eachOnce, type WantedKey } from '../transaction/taken.js';
 import { View } from '../transaction/view.js';
 import { ClientChanges } from './client-changes.js';
@@ -276,6 +276,7 @@ export class Session implements Keys {
     run: RunTurn,
     done: (failure: Failure | undefined) => void,
     mayNeedMore = false,
+    portable?: Portable,
   ): void {
     for (const { address } of wanted) this.#lastWrites.note(address);
     const keys = eachOnce(wanted);
@@ -284,6 +285,7 @@ export class Session implements Keys {
     const operation: JointOperation = {
       client: this,
       mayNeedMore,
+      portable,
       keys,
       run: (taken, isAlone) => {
         const view = taken && new View(this.#node, this, taken, isAlone);

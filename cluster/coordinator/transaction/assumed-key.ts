@@ -13,7 +13,7 @@ import { highestCounter, newestDot, newestKind, objectAlone, siblingCount } from
 import { LARGE } from '../../version/kinds.js';
 import { leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import type { Taken, TakenKey } from './taken.js';
+import type { Taken } from './taken.js';
 
 /** `actors`: under which some leads mint for missing keys. Undefined: nothing can be assumed. */
 export function assumedKey(
@@ -46,12 +46,4 @@ function probableActor(
   // A lead goes on under the actor with which it has begun the key.
   const { actor } = newestDot(held);
   return lifeOf(actor) === lifeOf(readActor(present, 0)) ? actorBytes(actor) : present;
-}
-
-/** Whether commands do the same on both. */
-export function isAsAssumed({ object, actor, absentEpoch }: TakenKey, assumed: TakenKey): boolean {
-  const isSame = object === null || assumed.object === null ? object === assumed.object : object.equals(assumed.object);
-  const isSameEpoch =
-    absentEpoch?.actor === assumed.absentEpoch?.actor && absentEpoch?.counter === assumed.absentEpoch?.counter;
-  return isSame && isSameEpoch && actor.equals(assumed.actor);
 }

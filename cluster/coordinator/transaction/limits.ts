@@ -30,6 +30,19 @@ export const TOGETHER_MS_MAX = 20;
 export const WRONG_ASSUMPTIONS_MAX = 2;
 /** How many keys of a transaction a lead reads at a time. */
 export const KEYS_READ_AT_ONCE = 256;
+/** For so long after others had its keys, operations with the same first key go to its lead. So many keys are remembered. */
+export const CONTENDED_MS = 2_000;
+export const CONTENDED_MAX = 10_000;
+/** For so long a node that has declined operations is sent none. */
+export const DECLINED_MS = 3_000;
+/** A longer operation runs at the node of its client. `TOGETHER_MAX` of them fit a frame. */
+export const SENT_BYTES_MAX = 64 * 1024;
+/** For so long a node waits for the answers to operations that it has sent, and for so long their lead keeps answers that were not asked for. */
+export const SENT_MS_MAX = 120_000;
+export const SENT_KEPT_MS = 5_000;
+/** A node that stops waits for so long for operations of others, and then declines further ones for a moment. */
+export const GUESTS_WAIT_MS_MAX = 2_000;
+export const GUESTS_LEAVE_MS = 200;
 /** How long nodes may remember a transaction that has ended everywhere. */
 export const LET_GO_MS = 20;
 /** If a lead does not hear that its keys are free, it is told again after this time. */

@@ -243,7 +243,7 @@ function readAddress(reader: FieldReader, partitionCount: number): Address {
 }
 
 /** Reads a count, and then that many items. A count that is too high ends with the bytes. */
-function readEach<T>(reader: FieldReader, read: () => T): T[] {
+export function readEach<T>(reader: FieldReader, read: () => T): T[] {
   const items: T[] = [];
   for (let left = reader.u32(); left > 0; left--) items.push(read());
   return items;

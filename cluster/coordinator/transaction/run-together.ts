@@ -3,7 +3,7 @@ import type { Failure } from '../../failure.js';
 import type { Coordination } from '../coordination.js';
 import { LEAD_GONE_MS, LEADS_GONE_MAX, TURN_KEYS_MAX, TURN_RUNS_MAX } from '../limits.js';
 import { beforeWriting } from '../outcome.js';
-import type { JointOperation } from './joint-operation.js';
+import { byKeys, inLines, type JointOperation } from './joint-operation.js';
 import { type Open, runOnKeys } from './run-on-keys.js';
 import { eachOnce } from './taken.js';
 import { LEAD_GONE, Transaction } from './transaction.js';
@@ -35,7 +35,7 @@ async function runAll(node: Coordination, all: readonly Open[]): Promise<void> {
 async function runSome(node: Coordination, open: readonly Open[]): Promise<readonly Open[]> {
   const [first] = open;
   if (open.length > 1 && first?.isAlone === true) {
-    const line = inLines(open).find((each) => each.includes(first)) ?? [];
+    const line = inLines(open, needsOf).find((each) => each.includes(first)) ?? [];
     const others = open.filter((one) => !line.includes(one));
     const after = line.filter((one) => one !== first);
     await Promise.all([runAll(node, [first]).then(() => runAll(node, after)), runAll(node, others)]);
@@ -57,7 +57,8 @@ async function runSome(node: Coordination, open: readonly Open[]): Promise<reado
   const free = await transaction.takeFree();
   if (free !== undefined) return runOnTaken(node, open, transaction, free);
   // Others have some of the keys. Nobody waits for what he does not need.
-  const apart = byKeys(open);
+  for (const { operation } of open) node.transactions.hasWaited(operation);
+  const apart = byKeys(open, needsOf);
   if (apart.length === 1) {
     // Whoever has the named keys may need the guessed ones, and could not go on.
     const needed = open.flatMap(({ keys }) => keys.filter(({ isGuess }) => isGuess !== true));
@@ -109,7 +110,7 @@ async function fail(node: Coordination, open: readonly Open[], failure: Failure 
   if (open.length > 1) {
     // It may be for the keys of one of them only.
     await Promise.all(
-      inLines(open).map(async (line) => {
+      inLines(open, needsOf).map(async (line) => {
         for (const one of line) await runAll(node, [one]);
       }),
     );
@@ -124,33 +125,6 @@ function end(node: Coordination, open: readonly Open[], failure: Failure | undef
   }
 }
 
-/** Those in one line are of one client, and have to take effect in their order. */
-function inLines(open: readonly Open[]): readonly (readonly Open[])[] {
-  const clients = new Map<object, Open[]>();
-  for (const one of open) {
-    const its = clients.get(one.operation.client);
-    if (its === undefined) clients.set(one.operation.client, [one]);
-    else its.push(one);
-  }
-  return [...clients.values()].flatMap(byKeys);
-}
-
-/** The operations in groups that have no key in common, each in its order. */
-function byKeys(open: readonly Open[]): readonly (readonly Open[])[] {
-  let groups: { readonly names: Set<unknown>; readonly members: Open[] }[] = [];
-  for (const one of open) {
-    const { client, mayNeedMore } = one.operation;
-    const names: readonly unknown[] = one.keys.map(({ address }) => address.name);
-    const group = { names: new Set(mayNeedMore ? [...names, client] : names), members: [one] };
-    const apart: typeof groups = [];
-    for (const other of groups) {
-      if (![...group.names].some((name) => other.names.has(name))) apart.push(other);
-      else {
-        for (const name of other.names) group.names.add(name);
-        group.members.unshift(...other.members);
-      }
-    }
-    groups = [...apart, group];
-  }
-  return groups.map(({ members }) => members);
+function needsOf({ operation: { client, mayNeedMore }, keys }: Open) {
+  return { client, mayNeedMore, keys };
 }

@@ -7,6 +7,7 @@ import type { Coordination } from '../coordination.js';
 import type { JointOperation, Place, RunsOperations } from './joint-operation.js';
 import { TOGETHER_MAX } from './limits.js';
 import { runTogether } from './run-together.js';
+import { Sending } from './sending.js';
 
 class SharedTransaction implements Place {
   readonly operations: JointOperation[] = [];
@@ -28,6 +29,7 @@ class SharedTransaction implements Place {
 
 export class Transactions implements RunsOperations {
   readonly #nodeOf: () => Coordination;
+  readonly #sending: Sending;
   /** The last one that wants a key, by the key's name. */
   readonly #shared = new Map<string, SharedTransaction>();
   /** What has come in this turn, and waits for nobody. */
@@ -36,6 +38,11 @@ export class Transactions implements RunsOperations {
   /** `nodeOf` gives that of which this is a part. */
   constructor(nodeOf: () => Coordination) {
     this.#nodeOf = nodeOf;
+    this.#sending = new Sending(nodeOf);
+  }
+
+  hasWaited(operation: JointOperation): void {
+    this.#sending.hasWaited(operation);
   }
 
   run(operation: JointOperation, after: Place | undefined): Place {
@@ -64,7 +71,13 @@ export class Transactions implements RunsOperations {
 
   async #begin(shared: SharedTransaction): Promise<void> {
     shared.hasBegun = true;
-    await runTogether(this.#nodeOf(), shared.operations);
+    const node = this.#nodeOf();
+    const { here, parcels } = this.#sending.split(shared.operations);
+    const sent = parcels.map(async (parcel) => {
+      if (!(await this.#sending.send(parcel))) await runTogether(node, parcel.operations);
+    });
+    await runTogether(node, here);
+    if (sent.length > 0) await Promise.all(sent);
     for (const { keys } of shared.operations) {
       for (const { address } of keys) if (this.#shared.get(address.name) === shared) this.#shared.delete(address.name);
     }

@@ -4,7 +4,6 @@ import type { OpenKey } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { LentKey } from '../leading/runs-turns.js';
-import { isAsAssumed } from './assumed-key.js';
 import type { Taken, TakenKey } from './taken.js';
 
 /** A key of a transaction, and what has become of it. */
@@ -136,4 +135,12 @@ export class ViewedKeys {
       while (undo.length > length) undo.pop()?.();
     };
   }
+}
+
+/** Whether commands do the same on both. */
+function isAsAssumed({ object, actor, absentEpoch }: TakenKey, assumed: TakenKey): boolean {
+  const isSame = object === null || assumed.object === null ? object === assumed.object : object.equals(assumed.object);
+  const isSameEpoch =
+    absentEpoch?.actor === assumed.absentEpoch?.actor && absentEpoch?.counter === assumed.absentEpoch?.counter;
+  return isSame && isSameEpoch && actor.equals(assumed.actor);
 }

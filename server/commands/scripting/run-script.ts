@@ -1,29 +1,18 @@
 /** Runs scripts and functions as one step, as a transaction is. */
 
-import type { Keys } from '../../../cluster/coordinator/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
-import type { Outgoing } from '../../net/transaction.js';
 import { FunctionBook, type FunctionIndex } from '../../scripting/function-index.js';
 import type { LongScripts } from '../../scripting/long-script.js';
-import { ScriptCalls } from '../../scripting/script-calls.js';
-import { ScriptEngine } from '../../scripting/script-engine.js';
 import type { Script } from '../../scripting/script-host.js';
-import { ScriptRecord } from '../../scripting/script-record.js';
-import { ScriptRunner } from '../../scripting/script-runner.js';
-import { UsualKeys } from '../../scripting/usual-keys.js';
 import type { Server } from '../../server.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
-import { refusesFailure } from '../errors.js';
 import { sendAll } from '../pubsub/publishing.js';
+import { type AskedScript, engine, runner, ScriptTurn } from './script-turn.js';
+import { portableScript } from './sent-scripts.js';
 
-const TOO_OLD = 'ERR a script may use 10,000 keys, and needs all nodes of the cluster to run this version';
 const FIRST_KEY = 3;
 
-/** The interpreters of this process. */
-export const engine = new ScriptEngine();
-const runner = new ScriptRunner(engine);
-const usualKeys = new UsualKeys();
 export const functionBook = new FunctionBook(engine);
 
 /** The functions that this node knows. */
@@ -64,80 +53,37 @@ export function runScript(
     }
   }
   const firstArgument = FIRST_KEY + count;
-  const keys = args.slice(FIRST_KEY, firstArgument);
-  const name = `${script.sha} ${script.functionName ?? ''}`;
-  const expected = usualKeys.expect(name, texts(keys), texts(args.slice(firstArgument)));
-  const usual = expected.names.map((key) => Buffer.from(key, 'latin1'));
-  let unused = new Set<string>();
-  const wanted = [...keys, ...usual].map((key, at) => ({
-    address: connection.addressOf(key),
-    reads: true,
-    isGuess: at >= count,
-  }));
-  const reply = connection.replies.newBuffer();
-  reply.resp = slot.resp;
-  let isTooOld = false;
-  const { outbox: outer } = connection;
-  /** What the script publishes. It may run more than once. */
-  const outbox: Outgoing[] = [];
-  const record = new ScriptRecord(server);
-  const begin = (): void => {
-    outbox.length = 0;
-    record.begin();
-    unused = new Set(expected.names);
-    reply.clear();
+  const asked: AskedScript = {
+    script,
+    keys: args.slice(FIRST_KEY, firstArgument),
+    args: args.slice(firstArgument),
+    command: args,
+    resp: slot.resp,
+    isReadonly: isReadonly || !writes,
+    writesAnyway,
   };
-  const lacking = (within: Keys, end: () => void): void => {
-    const missing = within.missing?.filter(({ db }) => db === connection.db) ?? [];
-    if (missing.length > 0) expected.lacked(missing.map(({ key }) => key));
-    end();
-  };
-  const run = (within: Keys, end: () => void): void => {
-    isTooOld = within.missing === undefined;
-    if (isTooOld) {
-      end();
-      return;
-    }
-    const uses = (key: string): boolean => unused.delete(key);
-    const rights = { isReadonly: isReadonly || !writes, writesAnyway, outbox, uses, record };
-    runner.run({
-      script,
-      keys,
-      args: args.slice(firstArgument),
-      command: args,
-      within,
-      reply,
-      clock: server.clock,
-      limitMs: server.config.luaTimeLimit,
-      begin,
-      host: (pace) => new ScriptCalls(server, connection, within, rights, pace),
-      end: () => lacking(within, end),
-    });
-  };
+  const turn = new ScriptTurn(server, connection, asked);
+  const { session, requests, outbox: outer } = connection;
   const done = (failure: Failure | undefined): void => {
-    expected.ended((key) => !unused.has(key));
-    if (refusesFailure(server, slot, failure)) return;
-    if (isTooOld) {
-      refuse(server, slot, TOO_OLD);
+    const error = turn.ended(failure, slot.command);
+    if (error !== undefined) {
+      refuse(server, slot, error);
       return;
     }
-    if (outer === undefined) sendAll(server, outbox);
-    else for (const message of outbox) outer.push(message);
-    record.ended(slot.command, reply);
-    slot.out.append(reply);
-    reply.clear();
+    if (outer === undefined) sendAll(server, turn.outbox);
+    else for (const message of turn.outbox) outer.push(message);
+    slot.out.append(turn.reply);
+    turn.reply.clear();
     slot.complete();
   };
   // What this client has asked before may use any key, and so may this script, before what comes later does.
-  const mayNeedMore = connection.asksCluster && (expected.mayNeedMore || connection.requests.hasScripts);
-  const { session } = connection;
-  const start = (): void => session.turn(wanted, run, done, mayNeedMore);
-  if (mayNeedMore) connection.requests.runAsScript(slot, start);
+  const mayNeedMore = connection.asksCluster && (turn.mayNeedMore || requests.hasScripts);
+  // At another node it could overtake a write of this client that is under way.
+  const followsNoWrite = mayNeedMore || connection.outstanding === 1;
+  const portable = followsNoWrite ? portableScript(server, connection, asked, turn) : undefined;
+  const start = (): void => session.turn(turn.wanted, turn.run, done, mayNeedMore, portable);
+  if (mayNeedMore) requests.runAsScript(slot, start);
   else start();
-}
-
-function texts(words: readonly Buffer[]): string[] {
-  return words.map((word) => word.toString('latin1'));
 }
 
 /** The long function that has run for longest. */

@@ -8,8 +8,9 @@ import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from '../command.js';
 import { NOT_AN_INTEGER } from '../errors.js';
 import { HELP_ROW } from '../subcommand-help.js';
-import { engine, keyCount, killLong, runScript } from './run-script.js';
+import { keyCount, killLong, runScript } from './run-script.js';
 import { READ_KEYS, SCRIPT_KEYS, UNTOLD } from './script-keys.js';
+import { engine } from './script-turn.js';
 
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const SHORT_BYTES_MAX = 1024;

@@ -1,0 +1,133 @@
+/** A script as an operation on several keys: which keys it is expected to need, how it runs on them, and what it has answered and published. */
+import type { RunTurn } from '../../../cluster/coordinator/keys.js';
+import type { WantedKey } from '../../../cluster/coordinator/transaction/taken.js';
+import type { Failure } from '../../../cluster/failure.js';
+import type { Command } from '../../catalogue/command-table.js';
+import type { ClientConnection } from '../../net/connection.js';
+import type { Outgoing } from '../../net/transaction.js';
+import type { ReplyBuffer, RespVersion } from '../../resp/reply-buffer.js';
+import { ScriptCalls } from '../../scripting/script-calls.js';
+import { ScriptEngine } from '../../scripting/script-engine.js';
+import type { Script } from '../../scripting/script-host.js';
+import { ScriptRecord } from '../../scripting/script-record.js';
+import { ScriptRunner } from '../../scripting/script-runner.js';
+import { type Expected, UsualKeys } from '../../scripting/usual-keys.js';
+import type { Server } from '../../server.js';
+import { failureText } from '../errors.js';
+
+const TOO_OLD = 'ERR a script may use 10,000 keys, and needs all nodes of the cluster to run this version';
+
+/** The interpreters of this process. */
+export const engine = new ScriptEngine();
+export const runner = new ScriptRunner(engine);
+const usualKeys = new UsualKeys();
+
+/** A script as a client asks for it. */
+export interface AskedScript {
+  readonly script: Script;
+  readonly keys: readonly Buffer[];
+  readonly args: readonly Buffer[];
+  /** The whole request. */
+  readonly command: readonly Buffer[];
+  readonly resp: RespVersion;
+  readonly isReadonly: boolean;
+  /** Also when the node is out of memory. */
+  readonly writesAnyway: boolean;
+}
+
+export class ScriptTurn {
+  readonly wanted: readonly WantedKey[];
+  readonly reply: ReplyBuffer;
+  /** What it publishes. */
+  readonly outbox: Outgoing[] = [];
+  readonly #server: Server;
+  readonly #connection: ClientConnection;
+  readonly #asked: AskedScript;
+  readonly #expected: Expected;
+  readonly #record: ScriptRecord;
+  /** Of the keys that it was expected to use without naming them. */
+  #unused: Set<string>;
+  #isTooOld = false;
+
+  constructor(server: Server, connection: ClientConnection, asked: AskedScript) {
+    this.#server = server;
+    this.#connection = connection;
+    this.#asked = asked;
+    const { script, keys, args } = asked;
+    this.#expected = usualKeys.expect(`${script.sha} ${script.functionName ?? ''}`, texts(keys), texts(args));
+    const { names } = this.#expected;
+    this.#unused = new Set(names);
+    this.wanted = [...keys, ...names.map((name) => Buffer.from(name, 'latin1'))].map((key, at) => ({
+      address: connection.addressOf(key),
+      reads: true,
+      isGuess: at >= keys.length,
+    }));
+    this.reply = connection.replies.newBuffer();
+    this.reply.resp = asked.resp;
+    this.#record = new ScriptRecord(server);
+  }
+
+  /** Whether it may use keys that it does not name. */
+  get mayNeedMore(): boolean {
+    return this.#expected.mayNeedMore;
+  }
+
+  /** It may run more than once. The last run counts. */
+  readonly run: RunTurn = (within, end) => {
+    this.#isTooOld = within.missing === undefined;
+    if (this.#isTooOld) {
+      end();
+      return;
+    }
+    const [server, connection] = [this.#server, this.#connection];
+    const { script, keys, args, command, isReadonly, writesAnyway } = this.#asked;
+    const uses = (key: string): boolean => this.#unused.delete(key);
+    const rights = { isReadonly, writesAnyway, outbox: this.outbox, uses, record: this.#record };
+    runner.run({
+      script,
+      keys,
+      args,
+      command,
+      within,
+      reply: this.reply,
+      clock: server.clock,
+      limitMs: server.config.luaTimeLimit,
+      begin: () => this.#begin(),
+      host: (pace) => new ScriptCalls(server, connection, within, rights, pace),
+      end: () => {
+        const missing = within.missing?.filter(({ db }) => db === connection.db) ?? [];
+        if (missing.length > 0) this.#expected.lacked(missing.map(({ key }) => key));
+        end();
+      },
+    });
+  };
+
+  /** Another node has run it, with this result. */
+  ranElsewhere(reply: Buffer, published: readonly Outgoing[]): void {
+    this.#begin();
+    // Which keys it has used is not known here.
+    this.#expected.lacked([]);
+    this.reply.raw(reply);
+    for (const message of published) this.outbox.push(message);
+  }
+
+  /** Returns the error that takes the place of `reply` and `outbox`, if there is one. `by`: the command that has asked for it. */
+  ended(failure: Failure | undefined, by: Command | undefined): string | undefined {
+    this.#expected.ended((key) => !this.#unused.has(key));
+    if (failure !== undefined) return failureText(failure);
+    if (this.#isTooOld) return TOO_OLD;
+    this.#record.ended(by, this.reply);
+    return undefined;
+  }
+
+  #begin(): void {
+    this.outbox.length = 0;
+    this.#record.begin();
+    if (this.#unused.size < this.#expected.names.length) this.#unused = new Set(this.#expected.names);
+    this.reply.clear();
+  }
+}
+
+function texts(words: readonly Buffer[]): string[] {
+  return words.map((word) => word.toString('latin1'));
+}
