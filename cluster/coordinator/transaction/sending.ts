@@ -11,8 +11,9 @@ import { areElsewhere, fetchAnswers } from '../collections/long-answers.js';
 import { isPrimary, leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import { inLines, type JointOperation, type Portable } from './joint-operation.js';
-import { CONTENDED_MAX, CONTENDED_MS, DECLINED_MS, SENT_MS_MAX } from './limits.js';
+import { CONTENDED_MAX, CONTENDED_MS, DECLINED_MS, SENT_MS_MAX, TOGETHER_MAX } from './limits.js';
 import { readable } from './message.js';
+import { runTogether } from './run-together.js';
 import { decodeSentAnswers, encodeSent } from './sent-message.js';
 
 const LOST: Failure = { code: 'OutcomeUnknown', reason: 'the node that ran it became unreachable' };
@@ -20,7 +21,7 @@ const LOST: Failure = { code: 'OutcomeUnknown', reason: 'the node that ran it be
 type Sendable = JointOperation & { readonly portable: Portable };
 
 /** Operations of one client that have to keep their order, and the node that is to run them. */
-export interface Parcel {
+interface Parcel {
   readonly peer: Peer;
   readonly operations: readonly Sendable[];
 }
@@ -31,6 +32,8 @@ export class Sending {
   readonly #contended = new Map<string, number>();
   /** Until when a node that has declined is sent nothing. */
   readonly #declined = new Map<NodeId, number>();
+  /** By client that has operations under way at other nodes: its later ones. */
+  readonly #behind = new Map<object, JointOperation[]>();
   /** The ids of what is not answered yet, the lowest first. */
   readonly #open = new Set<number>();
 
@@ -49,10 +52,44 @@ export class Sending {
     if (contended.size > CONTENDED_MAX && oldest !== undefined) contended.delete(oldest);
   }
 
+  /**
+   * Runs operations here, or sends them. Resolves when those have ended that run here. Nobody but its own client waits for what was sent: else
+   * two nodes could each wait for the other, with the other's operations in line behind their own.
+   */
+  run(operations: readonly JointOperation[]): Promise<void> {
+    const due = this.#behind.size === 0 ? operations : operations.filter((operation) => !this.#waits(operation));
+    const { here, parcels } = this.#split(due);
+    const running = runTogether(this.#nodeOf(), here);
+    for (const client of new Set(parcels.map(clientOf))) {
+      const its = parcels.filter((parcel) => clientOf(parcel) === client);
+      void this.#serve(client, its, here.some((operation) => operation.client === client) ? running : undefined);
+    }
+    return running;
+  }
+
+  #waits(operation: JointOperation): boolean {
+    return this.#behind.get(operation.client)?.push(operation) !== undefined;
+  }
+
+  /** Sends the parcels of a client, and then sees to what it has asked meanwhile. `running`: its operations here. */
+  async #serve(client: object, parcels: readonly Parcel[], running: Promise<void> | undefined): Promise<void> {
+    const node = this.#nodeOf();
+    const behind: JointOperation[] = [];
+    this.#behind.set(client, behind);
+    const deliver = async (parcel: Parcel): Promise<void> => {
+      if (!(await this.send(parcel))) await runTogether(node, parcel.operations);
+    };
+    await Promise.all([running, ...parcels.map(deliver)]);
+    while (behind.length > 0) {
+      const next = this.#split(behind.splice(0, TOGETHER_MAX));
+      await Promise.all([runTogether(node, next.here), ...next.parcels.map(deliver)]);
+    }
+    this.#behind.delete(client);
+  }
+
   /** Which operations run here, and which elsewhere. Those that must keep their order stay together. */
-  split(operations: readonly JointOperation[]): { here: readonly JointOperation[]; parcels: readonly Parcel[] } {
-    if (operations.every((operation) => this.#leadFor(operation) === undefined))
-      return { here: operations, parcels: [] };
+  #split(operations: readonly JointOperation[]): { here: readonly JointOperation[]; parcels: readonly Parcel[] } {
+    if (!operations.some((operation) => this.#leadFor(operation))) return { here: operations, parcels: [] };
     const parcels = inLines(operations, (operation) => operation).flatMap((line): Parcel | [] => {
       const peer = this.#leadFor(line[0]);
       return peer !== undefined && line.every(isSendable) ? { peer, operations: line } : [];
@@ -127,4 +164,8 @@ export class Sending {
 
 function isSendable(operation: JointOperation): operation is Sendable {
   return operation.portable !== undefined;
+}
+
+function clientOf({ operations }: Parcel): object {
+  return operations[0].client;
 }

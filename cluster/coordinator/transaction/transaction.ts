@@ -125,19 +125,18 @@ export class Transaction {
     void this.#areHeldNow();
   }
 
-  /** Takes the keys at once, if nobody else has or wants any. Undefined: it has taken none. Never rejects. */
-  async takeFree(): Promise<ViewedKeys | undefined> {
-    const areTaken = await new Promise<boolean>((resolve) => {
-      const limit = this.#node.world.timers.after(TAKE_FREE_MS_MAX, () => resolve(false));
+  /** Takes the keys at once, if nobody else has or wants any. Else it takes none: a lead has refused, or is late. Never rejects. */
+  async takeFree(): Promise<ViewedKeys | 'refused' | 'late'> {
+    const outcome = await new Promise<ViewedKeys | 'refused' | 'late'>((resolve) => {
+      const limit = this.#node.world.timers.after(TAKE_FREE_MS_MAX, () => resolve('late'));
       // As nobody waits, the order of the leads does not matter.
       void Promise.all(this.#parts.map((part) => this.#addAt(part, 'add'))).then((given) => {
         limit.stop();
-        resolve(given.every(Boolean));
+        resolve(given.every(Boolean) ? this.#keys : 'refused');
       });
     });
-    if (areTaken) return this.#keys;
-    this.letGo();
-    return undefined;
+    if (typeof outcome === 'string') this.letGo();
+    return outcome;
   }
 
   /** Whether several nodes lead its keys. */

@@ -6,7 +6,6 @@
 import type { Coordination } from '../coordination.js';
 import type { JointOperation, Place, RunsOperations } from './joint-operation.js';
 import { TOGETHER_MAX } from './limits.js';
-import { runTogether } from './run-together.js';
 import { Sending } from './sending.js';
 
 class SharedTransaction implements Place {
@@ -14,6 +13,7 @@ class SharedTransaction implements Place {
   readonly line: object;
   readonly at: number;
   hasBegun = false;
+  hasEnded = false;
   /** Those that wait for the end of this one. */
   next: SharedTransaction | undefined;
 
@@ -46,8 +46,13 @@ export class Transactions implements RunsOperations {
   }
 
   run(operation: JointOperation, after: Place | undefined): Place {
-    let shared = after instanceof SharedTransaction ? after : (this.#before(operation) ?? this.#comingNow());
-    while (!shared.takesMore) shared = shared.next ??= new SharedTransaction(shared);
+    const anywhere = (): SharedTransaction => this.#before(operation) ?? this.#comingNow();
+    let shared = after instanceof SharedTransaction ? after : anywhere();
+    while (!shared.takesMore) {
+      // An operation that was sent to another node may outlast the transaction in which it stood.
+      if (shared.hasEnded) shared = shared.next ?? anywhere();
+      else shared = shared.next ??= new SharedTransaction(shared);
+    }
     shared.operations.push(operation);
     for (const { address } of operation.keys) this.#shared.set(address.name, shared);
     return shared;
@@ -71,13 +76,8 @@ export class Transactions implements RunsOperations {
 
   async #begin(shared: SharedTransaction): Promise<void> {
     shared.hasBegun = true;
-    const node = this.#nodeOf();
-    const { here, parcels } = this.#sending.split(shared.operations);
-    const sent = parcels.map(async (parcel) => {
-      if (!(await this.#sending.send(parcel))) await runTogether(node, parcel.operations);
-    });
-    await runTogether(node, here);
-    if (sent.length > 0) await Promise.all(sent);
+    await this.#sending.run(shared.operations);
+    shared.hasEnded = true;
     for (const { keys } of shared.operations) {
       for (const { address } of keys) if (this.#shared.get(address.name) === shared) this.#shared.delete(address.name);
     }
