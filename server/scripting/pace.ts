@@ -24,7 +24,7 @@ export class Pace {
   readonly #mayPause: () => boolean;
   #beganUs: number;
   #sliceUs: number;
-  /** Processor time of this process when the slice began. To ask for it takes as long as a command, so the first slice does that at its end. */
+  /** Processor time of this process when the slice began. To ask for it takes as long as a command, so the first slice does that half-way. */
   #before: NodeJS.CpuUsage | undefined;
   #callsBefore = 0;
   /** Processor time of the slices that were slow. */
@@ -50,9 +50,13 @@ export class Pace {
   next(look: Look): 'pause' | 'long' | undefined {
     if (look === 'before long work') return 'long';
     const tookUs = this.#clock.monotonicUs() - this.#beganUs;
-    if (tookUs < this.#sliceUs) return undefined;
+    if (tookUs < this.#sliceUs / 2) return undefined;
     this.#before ??= process.cpuUsage();
-    if (look === 'can pause' && this.#mayPause()) return 'pause';
+    if (tookUs < this.#sliceUs) return undefined;
+    if (look === 'can pause' && this.#mayPause()) {
+      // A short script that has only waited for the processor does not pause: others would need another interpreter meanwhile.
+      return this.usedUs > 0 || this.#sliceUsedUs >= this.#sliceUs / 2 ? 'pause' : undefined;
+    }
     return tookUs < SHORT_US_MAX || this.#sliceUsedUs < this.#shortUsMax ? undefined : 'long';
   }
 
