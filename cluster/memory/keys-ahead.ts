@@ -3,7 +3,7 @@ import type { Address } from '../ring/address.js';
 import type { Entry } from './entry.js';
 import { type EntryTable, NO_ENTRY } from './entry-table.js';
 import type { KeyIndex } from './key-index.js';
-import { NEAR_RECORDS_MAX } from './limits.js';
+import { KEYS_AHEAD_MAX } from './limits.js';
 import type { NextEntries } from './next-entries.js';
 import type { RecordObserver } from './record-observer.js';
 
@@ -15,7 +15,7 @@ export class KeysAhead {
   readonly #walker: Entry;
   readonly #index: KeyIndex;
   readonly #observer: RecordObserver;
-  readonly #hashes = new Int32Array(NEAR_RECORDS_MAX);
+  readonly #hashes = new Int32Array(KEYS_AHEAD_MAX);
   readonly #next: NextEntries;
   #count = 0;
 
@@ -43,24 +43,40 @@ export class KeysAhead {
     this.#next.again();
   }
 
-  /** No more keys follow. The first request runs next. */
+  /** No more keys follow. The first request runs next. It may write. */
   fetch(): void {
-    const count = this.#count;
-    this.#count = 0;
-    if (count < 2) return;
+    const count = this.#fetch();
     const { ids } = this.#next;
-    for (let i = 0; i < count; i++) ids[i] = this.#index.likely(this.#hashes[i]);
-    this.#next.begin(count);
-    let seen = this.#entries.bringNear(ids, 0, count);
+    let seen = 0;
     for (let i = 0; i < count; i++) {
       if (ids[i] !== NO_ENTRY) seen ^= this.#observer.near(this.#entries.moveTo(ids[i], this.#walker));
     }
     this.seen ^= seen;
   }
 
+  /** As `fetch`, where the keys are only read. */
+  fetchToRead(): void {
+    this.#fetch();
+  }
+
+  /** Returns how many entries are next. */
+  #fetch(): number {
+    const count = this.#count;
+    this.#count = 0;
+    if (count < 2) return 0;
+    const hashes = this.#hashes;
+    const { ids } = this.#next;
+    let seen = 0;
+    // A loop of its own: the processor waits for many reads at once only if little stands between them.
+    for (let i = 0; i < count; i++) seen ^= this.#index.peek(hashes[i]);
+    for (let i = 0; i < count; i++) ids[i] = this.#index.likely(hashes[i]);
+    this.#next.begin(count);
+    this.seen ^= seen ^ this.#entries.bringNear(ids, 0, count);
+    return count;
+  }
+
   #expect(hash: number): void {
-    this.seen ^= this.#index.peek(hash);
     this.#hashes[this.#count++] = hash;
-    if (this.#count === NEAR_RECORDS_MAX) this.fetch();
+    if (this.#count === KEYS_AHEAD_MAX) this.fetch();
   }
 }

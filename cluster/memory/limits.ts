@@ -32,6 +32,8 @@ export const TRIM_RETRY_MS = 20;
 export const NEAR_RECORDS_MAX = 32;
 /** As many rows of the table, without their records. */
 export const NEAR_ROWS_MAX = 32;
+/** Keys of requests that are looked up before the first of these runs. Frames that arrive together may have ten keys each. */
+export const KEYS_AHEAD_MAX = 512;
 
 /** Shorter runs of bytes are copied one by one. */
 export const COPIED_SHORT_MAX = 48;

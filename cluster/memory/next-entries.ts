@@ -4,14 +4,14 @@
  */
 import type { Address } from '../ring/address.js';
 import { type EntryTable, NO_ENTRY } from './entry-table.js';
-import { NEAR_RECORDS_MAX } from './limits.js';
+import { KEYS_AHEAD_MAX } from './limits.js';
 
 /** How many entries are compared with a key. An earlier one may have been asked for twice, or not at all. */
 const TRIES = 2;
 
 export class NextEntries {
   /** To be filled before `begin`. NO_ENTRY stands for a key without an entry. */
-  readonly ids = new Int32Array(NEAR_RECORDS_MAX);
+  readonly ids = new Int32Array(KEYS_AHEAD_MAX);
   readonly #entries: EntryTable;
   #next = 0;
   #end = 0;

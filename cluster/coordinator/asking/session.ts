@@ -118,7 +118,7 @@ export class Session implements Keys {
   getTogether(addresses: readonly Address[], done: ReadDone<number>): void {
     const { keyspaces, replica, routes } = this.#node;
     for (const address of addresses) replica.ahead.expectRow(address);
-    replica.ahead.fetch();
+    replica.ahead.fetchToRead();
     const together = new GetsTogether<Reading<number>>(this.#node, endReading);
     for (let index = 0; index < addresses.length; index++) {
       const address = addresses[index];

@@ -61,7 +61,7 @@ export function answerSameVersions(replica: Replica, partitionCount: number): An
       ahead.expect(body[start + 2], body, start + ROW_FIELDS_BYTES, end);
       start = end;
     }
-    ahead.fetch();
+    ahead.fetchToRead();
     const same = Buffer.alloc(ends.length);
     start = 0;
     for (let i = 0; i < ends.length; i++) {
