@@ -1,7 +1,68 @@
-import { atEndOfTurn } from './node-turn.js';
+/**
+ * HOT PATH. Node's event loop. A turn runs in three stages: read all sockets that are ready, work on what arrived,
+ * send the results. Each stage repeats the same code on similar data, so both stay in the caches. Handling each
+ * socket's bytes right after reading costs a tenth more CPU time for each request. Frames to other nodes are sent
+ * last: what the end of a turn brings would otherwise wait for the end of the next one.
+ */
 import type { Timer, Timers } from './timers.js';
 
-/** Node's event loop. */
+type Work = () => void;
+
+class Stage {
+  #waiting: Work[] = [];
+  #spare: Work[] = [];
+
+  add(work: Work): void {
+    this.#waiting.push(work);
+  }
+
+  /** Work that is added meanwhile waits for the next run. */
+  run(): void {
+    const due = this.#waiting;
+    this.#waiting = this.#spare;
+    this.#spare = due;
+    for (let i = 0; i < due.length; i++) due[i]?.();
+    due.length = 0;
+  }
+}
+
+const readsDone = new Stage();
+const turnDone = new Stage();
+const last = new Stage();
+let isComing = false;
+let isEnding = false;
+
+function expect(): void {
+  if (isComing) return;
+  isComing = true;
+  // In the check phase all readable sockets have been read.
+  setImmediate(run);
+}
+
+function run(): void {
+  readsDone.run();
+  isComing = false;
+  isEnding = true;
+  turnDone.run();
+  isEnding = false;
+  last.run();
+}
+
+/** Runs `work` after all sockets that are ready in this turn have been read. To be called during these reads. */
+export function afterReads(work: Work): void {
+  readsDone.add(work);
+  expect();
+}
+
+/**
+ * Runs `work` at the end of this turn, or of the next one if this one is ending. `isLast`: behind all other work,
+ * still in this turn if that is ending. Allocates nothing once its lists have grown.
+ */
+export function atEndOfTurn(work: Work, isLast = false): void {
+  (isLast ? last : turnDone).add(work);
+  if (!isLast || !isEnding) expect();
+}
+
 export class NodeTimers implements Timers {
   after(delayMs: number, callback: () => void): Timer {
     const timeout = setTimeout(callback, delayMs);

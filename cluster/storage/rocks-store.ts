@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { resolve as absolute, join } from 'node:path';
 import { RocksDatabase, Store as RocksKeys, Transaction } from '@harperfast/rocksdb-js';
 import type { Log } from '../ports/log.js';
-import { atEndOfTurn } from '../ports/node-turn.js';
+import { atEndOfTurn } from '../ports/node-timers.js';
 import { type Store, StoreError, type StoreScan, type StoreWrite } from '../ports/store.js';
 import { reasonOf } from './node-appended-files.js';
 import { DiskRoom } from './node-disk-room.js';

@@ -2,10 +2,10 @@
  * HOT PATH. Lets all sockets read into the same memory. By default Node allocates 64 KiB for each read of an accepted
  * socket, and gives back the unused part. Short requests are then read into memory that is in no cache, which costs at
  * least a tenth of a request's CPU time. `net.connect` has the option `onread` for this, but servers do not. Short
- * reads are collected, and passed on once all ready sockets have been read (`ports/node-turn.ts`).
+ * reads are collected, and passed on once all ready sockets have been read (`ports/node-timers.ts`).
  */
 import net from 'node:net';
-import { afterReads } from '../ports/node-turn.js';
+import { afterReads } from '../ports/node-timers.js';
 
 /** libuv also asks for this many bytes at a time. */
 const READ_BYTES = 64 * 1024;

@@ -1,3 +1,5 @@
+/** The object that a put leaves, and whether it may stay. */
+import type { Failure } from '../../failure.js';
 import type { Address } from '../../ring/address.js';
 import type { ActorId } from '../../version/actor.js';
 import { readActor } from '../../version/actor.js';
@@ -9,11 +11,13 @@ import {
   highestCounter,
   joinBytes,
   objectLength,
+  siblingCount,
   type Written,
 } from '../../version/encoded.js';
 import { put, truncateClock, type VersionedObject, type VersionVector } from '../../version/object.js';
 import type { Coordination } from '../coordination.js';
-import { CLOCK_ENTRIES_LEFT_MAX } from '../limits.js';
+import { CLOCK_ENTRIES_LEFT_MAX, SIBLINGS_MAX } from '../limits.js';
+import { TOO_LARGE, TOO_MANY_SIBLINGS } from './put-refusals.js';
 
 const SEEN_NOTHING: VersionVector = new Map();
 
@@ -142,4 +146,19 @@ export function joinMade(
   const joined = joinHeld(current, left) ?? left;
   // What is held may be overwritten, and is followed by its note.
   return joined === current ? Buffer.from(joined.subarray(0, objectLength(joined))) : joined;
+}
+
+/**
+ * Why a put must not leave the siblings in `record` in place of `current`. A put that does not increase their number is
+ * always allowed. `objectBytesMax`: the limit for several siblings together.
+ */
+export function siblingsRefusal(
+  record: Buffer,
+  current: ObjectBytes | null,
+  objectBytesMax: number,
+): Failure | undefined {
+  const siblings = siblingCount(record);
+  if (siblings <= 1 || (current !== null && siblings <= siblingCount(current))) return undefined;
+  if (siblings > SIBLINGS_MAX) return TOO_MANY_SIBLINGS;
+  return record.length > objectBytesMax ? TOO_LARGE : undefined;
 }

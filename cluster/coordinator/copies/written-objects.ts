@@ -9,9 +9,9 @@ import type { RowGroup } from '../../version/row-group.js';
 import { UNCOPIED_BYTES_MIN } from '../../wire/limits.js';
 import type { Peer, ReplyHandler } from '../../wire/peer.js';
 import type { Coordination } from '../coordination.js';
-import { siblingsRefusal, TOO_MANY_ACTORS } from './put-refusals.js';
+import { TOO_MANY_ACTORS } from './put-refusals.js';
 import type { Policy, RowPut } from './row-put.js';
-import { counterDatedBack, highestSeen, joinHeld, joinMade, successorOf } from './successor.js';
+import { counterDatedBack, highestSeen, joinHeld, joinMade, siblingsRefusal, successorOf } from './successor.js';
 
 export const NOT_IN_MEMORY = 0;
 /** The only row was final, and its database has been flushed since. */

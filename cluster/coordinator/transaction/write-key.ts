@@ -5,8 +5,8 @@ import { LARGE } from '../../version/kinds.js';
 import type { VersionVector } from '../../version/object.js';
 import { withoutRows } from '../collections/element-rows.js';
 import type { Coordination } from '../coordination.js';
-import { siblingsRefusal, TOO_MANY_ACTORS } from '../copies/put-refusals.js';
-import { encodeSuccessor } from '../copies/successor.js';
+import { TOO_MANY_ACTORS } from '../copies/put-refusals.js';
+import { encodeSuccessor, siblingsRefusal } from '../copies/successor.js';
 import type { ViewedKey, ViewedKeys } from './viewed-keys.js';
 
 /** `context`: as for `Keys.put`. */

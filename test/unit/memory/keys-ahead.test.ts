@@ -5,6 +5,7 @@ import { KeysAhead } from '../../../cluster/memory/keys-ahead.js';
 import { ObjectCache } from '../../../cluster/memory/object-cache.js';
 import { UNOBSERVED } from '../../../cluster/memory/record-observer.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
+import { FRAMES_AHEAD_MAX } from '../../../cluster/wire/limits.js';
 import { addressAt } from '../address-at.js';
 
 const PARTITION = 0 as Partition;
@@ -47,4 +48,32 @@ test('keys that come in the order in which they were expected need no index', (t
     KEYS.map((one) => cache.find(addressAt(0, 0, one))?.id),
     entries.map(({ id }) => id),
   );
+});
+
+test('neither do the keys of as many frames as arrive together, with ten keys each', (t) => {
+  const cache = new ObjectCache(1, Number.POSITIVE_INFINITY, 'secret');
+  const ahead = new KeysAhead(cache.table, cache.index, cache.next, UNOBSERVED);
+  const addresses = Array.from({ length: 10 * FRAMES_AHEAD_MAX }, (_, at) => addressAt(PARTITION, 0, `key:${at}`));
+  const ids = addresses.map((address) => cache.add(address).id);
+  for (const address of addresses) ahead.expectRow(address);
+  ahead.fetch();
+  cache.index.get = () => t.fail('looked into the index');
+  t.deepEqual(
+    addresses.map((address) => cache.find(address)?.id),
+    ids,
+  );
+});
+
+test('the leaves of Merkle trees are fetched only for keys that may be written', (t) => {
+  const cache = new ObjectCache(1, Number.POSITIVE_INFINITY, 'secret');
+  let leaves = 0;
+  const ahead = new KeysAhead(cache.table, cache.index, cache.next, { ...UNOBSERVED, near: () => leaves++ });
+  const addresses = KEYS.map((one) => addressAt(PARTITION, 0, one));
+  for (const address of addresses) cache.add(address);
+  for (const address of addresses) ahead.expectRow(address);
+  ahead.fetchToRead();
+  t.is(leaves, 0);
+  for (const address of addresses) ahead.expectRow(address);
+  ahead.fetch();
+  t.is(leaves, KEYS.length);
 });
