@@ -28,10 +28,15 @@ export class StoreError extends Error {
   }
 }
 
+export interface Room {
+  /** HOT PATH. Whether the disk has only the room left that is kept for deletions. */
+  readonly isShort: boolean;
+}
+
 /** An ordered map from bytes to bytes on a disk (or, in tests, in memory). */
 export interface Store {
-  /** HOT PATH. Whether the disk has only the room left that is kept for deletions. */
-  readonly isNearlyFull: boolean;
+  /** Of its disk. A store around another one has the same. */
+  readonly room: Room;
   /** Reads one key. `value` is undefined if it does not exist. The buffer belongs to the caller. */
   get(key: Buffer, done: (error: StoreError | undefined, value: Buffer | undefined) => void): void;
   /**

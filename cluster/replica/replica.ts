@@ -375,7 +375,7 @@ export class Replica {
     const refused = this.#refusal();
     if (refused !== undefined) return this.#refuse(refused, waiter);
     const entry = this.#known(address);
-    if (this.#store.isNearlyFull && grows(entry, object)) return this.#refuse(DISK_FULL, waiter);
+    if (this.#store.room.isShort && grows(entry, object)) return this.#refuse(DISK_FULL, waiter);
     if (entry === undefined)
       return this.#hold(address, { kind: 'store', bytes: Buffer.from(object), durability, waiter });
     return this.#writer.install(entry, object, object.length, durability, waiter);
@@ -407,7 +407,7 @@ export class Replica {
     const refused = this.#refusal();
     if (refused !== undefined) return this.#refuse(refused, waiter);
     const entry = this.#known(address);
-    if (this.#store.isNearlyFull && grows(entry, object)) return this.#refuse(DISK_FULL, waiter);
+    if (this.#store.room.isShort && grows(entry, object)) return this.#refuse(DISK_FULL, waiter);
     if (entry !== undefined) return this.#writer.merge(entry, object, durability, waiter);
     return this.#hold(address, { kind: 'merge', bytes: Buffer.from(object), durability, waiter });
   }
@@ -428,7 +428,7 @@ export class Replica {
       // The keys come first, and then the records.
       const entry = this.#known(addresses[index], objects[index].length + RECORD_NOTE_BYTES);
       if (entry === undefined) break;
-      if (this.#store.isNearlyFull && grows(entry, objects[index])) hasRoom = false;
+      if (this.#store.room.isShort && grows(entry, objects[index])) hasRoom = false;
       entries.push(entry.id);
       // A new entry may push others out of memory.
       if (entry.pinned) continue;
@@ -569,12 +569,12 @@ export class Replica {
 
   /** HOT PATH. Whether writes that need more room are refused. */
   get isDiskShort(): boolean {
-    return this.#store.isNearlyFull;
+    return this.#store.room.isShort;
   }
 
   /** HOT PATH. Whether a write of a key that `peek` knows is STORED at once where its durability is BUFFER. */
   get takesAtOnce(): boolean {
-    return this.#writer.takesAtOnce && this.#refusal() === undefined && !this.#store.isNearlyFull;
+    return this.#writer.takesAtOnce && this.#refusal() === undefined && !this.#store.room.isShort;
   }
 
   /** Whether all stored keys have been counted. */

@@ -12,7 +12,7 @@
  * Folders of earlier versions lack it and go on without.
  */
 import { crc32 } from 'node:zlib';
-import { type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../ports/store.js';
+import { type Room, type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../ports/store.js';
 import { STORAGE_KIND, storageKey } from './layout.js';
 
 const CRC_BYTES = 4;
@@ -40,15 +40,13 @@ export async function isChecksummed(inner: Store): Promise<boolean> {
 }
 
 class ChecksummedStore implements Store {
+  readonly room: Room;
   readonly #inner: Store;
   #memory = NO_BYTES;
 
   constructor(inner: Store) {
     this.#inner = inner;
-  }
-
-  get isNearlyFull(): boolean {
-    return this.#inner.isNearlyFull;
+    this.room = inner.room;
   }
 
   get(key: Buffer, done: (error: StoreError | undefined, value: Buffer | undefined) => void): void {

@@ -2,7 +2,7 @@
  * A store that keeps what it has of some partitions to itself for a while: reads of their data wait until `letGo`, so that nobody sees
  * them, or puts something beside them, before it is known whether they still hold. All else goes by.
  */
-import { type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../ports/store.js';
+import { type Room, type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../ports/store.js';
 import type { Partition } from '../ring/slots.js';
 import { STORAGE_KIND, storedPartition } from './layout.js';
 
@@ -15,15 +15,13 @@ interface Waiting {
 }
 
 export class HeldBackStore implements Store {
+  readonly room: Room;
   readonly #inner: Store;
   readonly #held = new Map<Partition, Waiting>();
 
   constructor(inner: Store) {
     this.#inner = inner;
-  }
-
-  get isNearlyFull(): boolean {
-    return this.#inner.isNearlyFull;
+    this.room = inner.room;
   }
 
   /** To be called before anything asks for the partition. */

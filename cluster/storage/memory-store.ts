@@ -32,7 +32,7 @@ interface QueuedWrite {
  * does.
  */
 export class MemoryStore implements Store {
-  isNearlyFull = false;
+  readonly room = { isShort: false };
   /** While set, every read and scan fails with this reason. */
   failReads: string | undefined;
   /** While set, every write fails with this reason and changes nothing. */

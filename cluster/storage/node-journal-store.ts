@@ -7,7 +7,7 @@
  */
 import { join } from 'node:path';
 import type { Log } from '../ports/log.js';
-import type { Store, StoreError, StoreRow, StoreScan, StoreWrite } from '../ports/store.js';
+import type { Room, Store, StoreError, StoreRow, StoreScan, StoreWrite } from '../ports/store.js';
 import { InnerPart, Outcome } from './batch-parts.js';
 import { markBytes, readMark } from './file-mark.js';
 import { isJournalRowKey, journalRowKey, journalRowNumber, LOSS_ROW, STORAGE_KIND, storageKey } from './layout.js';
@@ -69,6 +69,7 @@ export async function withJournalFiles(
 }
 
 class JournaledStore implements Store {
+  readonly room: Room;
   readonly #inner: Store;
   readonly #innerPart: InnerPart;
   readonly #files: JournalFiles;
@@ -82,13 +83,10 @@ class JournaledStore implements Store {
     this.#noted = noted;
     this.#hasLoss = hasLoss;
     this.#inner = inner;
+    this.room = inner.room;
     this.#innerPart = new InnerPart(inner);
     this.#files = files;
     this.#syncInner = syncInner;
-  }
-
-  get isNearlyFull(): boolean {
-    return this.#inner.isNearlyFull;
   }
 
   get(key: Buffer, done: (error: StoreError | undefined, value: Buffer | undefined) => void): void {

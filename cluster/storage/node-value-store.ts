@@ -7,7 +7,7 @@
  */
 import { join } from 'node:path';
 import type { Log } from '../ports/log.js';
-import { type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../ports/store.js';
+import { type Room, type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../ports/store.js';
 import type { Timers } from '../ports/timers.js';
 import { InnerPart, Outcome } from './batch-parts.js';
 import { MergedRows } from './fresh-rows.js';
@@ -37,6 +37,7 @@ export interface ValueStoreWorld {
 }
 
 export class ValueStore implements Store {
+  readonly room: Room;
   readonly #inner: Store;
   readonly #innerPart: InnerPart;
   readonly #files: ValueFiles;
@@ -47,6 +48,7 @@ export class ValueStore implements Store {
 
   private constructor(inner: Store, files: ValueFiles, { timers, log, flushInner }: ValueStoreWorld) {
     this.#inner = inner;
+    this.room = inner.room;
     this.#innerPart = new InnerPart(inner);
     this.#files = files;
     this.#values = new ValueLog(files, this.#innerPart, timers, log);
@@ -68,10 +70,6 @@ export class ValueStore implements Store {
     const store = new ValueStore(inner, files, world);
     await store.#values.recover(mark);
     return store;
-  }
-
-  get isNearlyFull(): boolean {
-    return this.#inner.isNearlyFull;
   }
 
   get(key: Buffer, done: GetDone): void {

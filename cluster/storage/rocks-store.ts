@@ -94,7 +94,7 @@ export class RocksStore implements Store {
   /** What RocksDB says of a damaged log, of which it has lost the end; undefined: nothing. */
   readonly loss: string | undefined;
   readonly #db: RocksDatabase;
-  readonly #room: DiskRoom;
+  readonly room: DiskRoom;
   /** One at a time is with RocksDB: of two with a key in common it would refuse one. */
   #writing = false;
   readonly #queue: QueuedBatch[] = [];
@@ -109,17 +109,13 @@ export class RocksStore implements Store {
     this.dir = dir;
     this.loss = loss;
     const tableBytes = () => (db.isOpen() ? (db.getDBIntProperty('rocksdb.total-sst-files-size') ?? 0) : 0);
-    this.#room = new DiskRoom(dir, tableBytes, roomChanged);
+    this.room = new DiskRoom(dir, tableBytes, roomChanged);
     this.#db = db;
   }
 
   /** Has RocksDB go on when it can, after errors in the background. `lost` is called when only a new process can open the folder. */
   recover(log: Log, lost: () => void): void {
     recover(this.#db, this.dir, log, lost);
-  }
-
-  get isNearlyFull(): boolean {
-    return this.#room.isShort;
   }
 
   get(key: Buffer, done: (error: StoreError | undefined, value: Buffer | undefined) => void): void {

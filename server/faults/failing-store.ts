@@ -1,4 +1,4 @@
-import { type Store, StoreError, type StoreScan, type StoreWrite } from '../../cluster/ports/store.js';
+import { type Room, type Store, StoreError, type StoreScan, type StoreWrite } from '../../cluster/ports/store.js';
 import type { Timers } from '../../cluster/ports/timers.js';
 import type { Outage } from './outage.js';
 
@@ -7,6 +7,7 @@ const BY_ORDER = 'IO error: failing by DEBUG STORE-FAIL';
 
 /** A store that fails while one of its outages is on. Otherwise it passes everything to the inner store. */
 export class FailingStore implements Store {
+  readonly room: Room;
   readonly #inner: Store;
   readonly #timers: Pick<Timers, 'endOfTurn'>;
   readonly #reads: Outage;
@@ -14,13 +15,10 @@ export class FailingStore implements Store {
 
   constructor(inner: Store, timers: Pick<Timers, 'endOfTurn'>, reads: Outage, writes: Outage) {
     this.#inner = inner;
+    this.room = inner.room;
     this.#timers = timers;
     this.#reads = reads;
     this.#writes = writes;
-  }
-
-  get isNearlyFull(): boolean {
-    return this.#inner.isNearlyFull;
   }
 
   get(key: Buffer, done: (error: StoreError | undefined, value: Buffer | undefined) => void): void {

@@ -1,5 +1,5 @@
 import type { Clock } from '../../cluster/ports/clock.js';
-import type { Store, StoreError, StoreScan, StoreWrite } from '../../cluster/ports/store.js';
+import type { Room, Store, StoreError, StoreScan, StoreWrite } from '../../cluster/ports/store.js';
 import type { LatencySpikes } from './latency-spikes.js';
 
 const WRITE = 'store-write';
@@ -7,14 +7,14 @@ const SYNCED_WRITE = 'store-fsync';
 
 /** Passes everything to the inner store, and times its writes while the latency monitor is on. */
 export class WatchedStore implements Store {
+  readonly room: Room;
+
   constructor(
     private readonly inner: Store,
     private readonly spikes: LatencySpikes,
     private readonly clock: Clock,
-  ) {}
-
-  get isNearlyFull(): boolean {
-    return this.inner.isNearlyFull;
+  ) {
+    this.room = inner.room;
   }
 
   get(key: Buffer, done: (error: StoreError | undefined, value: Buffer | undefined) => void): void {

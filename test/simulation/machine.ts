@@ -105,7 +105,7 @@ export class Machine {
   /** Whether the disk is nearly full. */
   set isDiskShort(isShort: boolean) {
     this.#isDiskShort = isShort;
-    if (this.life?.store !== undefined) this.life.store.isNearlyFull = isShort;
+    if (this.life?.store !== undefined) this.life.store.room.isShort = isShort;
   }
 
   /** What the disk holds. */
@@ -129,7 +129,7 @@ export class Machine {
       ...(disk && { disk }),
     });
     const store = tampering.store?.(this, fresh) ?? fresh;
-    store.isNearlyFull = this.#isDiskShort;
+    store.room.isShort = this.#isDiskShort;
     life.store = store;
     const world: World = {
       clock: {

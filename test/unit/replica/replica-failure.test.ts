@@ -161,7 +161,7 @@ test('on a disk that is nearly full only what needs no more room than before is 
   const opened = await OpenedReplica.openWarm(world);
   for (const key of ['deleted', 'shorter', 'longer']) opened.putKnown(key, 'x'.repeat(100), LOG);
   await world.timers.advance(100);
-  opened.store.isNearlyFull = true;
+  opened.store.room.isShort = true;
   t.false(opened.replica.takesAtOnce);
   const answers = [
     opened.putKnown('deleted', '', LOG, true),
@@ -176,7 +176,7 @@ test('on a disk that is nearly full only what needs no more room than before is 
     answers.map(({ acknowledgement }) => acknowledgement.answer),
     ['stored', 'stored', refused, refused, refused],
   );
-  opened.store.isNearlyFull = false;
+  opened.store.room.isShort = false;
   t.is(opened.putKnown('new', 'x', BUFFER).answer, STORED);
 });
 

@@ -206,7 +206,7 @@ test('rows wait for what the client asked of their keys before', async (t) => {
 
 test('if the own store fails before anything is sent, other nodes write the rows', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { durability: 'log' } });
-  scripted.opened.store.isNearlyFull = true;
+  scripted.opened.store.room.isShort = true;
   const ended = put(scripted, row('a', '1'), row('b', '2'));
   await scripted.advance(1);
   t.is(scripted.peer(0).groups.length, 0);
