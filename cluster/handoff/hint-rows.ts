@@ -25,11 +25,11 @@ import { BATCH_ROWS_MAX, LOAD_ROWS, LOG_PERIOD_US, RETRY_MAX_MS, RETRY_MIN_MS } 
 
 const SINCE_BYTES = 8;
 
-type Change = 'put' | 'delete';
+type RowChange = 'put' | 'delete';
 
 /** Rows for one write of the store. */
 class Batch {
-  readonly changes = new Map<Hint, Change>();
+  readonly changes = new Map<Hint, RowChange>();
   readonly waiters: WriteWaiter[] = [];
   sync = false;
 }
@@ -119,7 +119,7 @@ export class HintRows {
     return [hint];
   }
 
-  #change(hint: Hint, change: Change): Batch {
+  #change(hint: Hint, change: RowChange): Batch {
     let batch = this.#queue.at(-1);
     if (batch === undefined || batch.changes.size >= BATCH_ROWS_MAX) {
       batch = new Batch();

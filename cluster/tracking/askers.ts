@@ -4,7 +4,7 @@ import type { NodeId } from '../ring/ring.js';
 import { FORGET_MS } from './limits.js';
 import { News } from './news.js';
 
-interface Asker {
+interface Follower {
   readonly news: News;
   /** Whether it has asked since the last look. */
   hasAsked: boolean;
@@ -18,7 +18,7 @@ export class Askers {
   readonly #call: (node: NodeId) => void;
   /** Is told when the first one comes, and when the last one has gone. */
   readonly #changed: () => void;
-  readonly #all = new Map<NodeId, Asker>();
+  readonly #all = new Map<NodeId, Follower>();
   #look: Timer | undefined;
 
   constructor(timers: Timers, call: (node: NodeId) => void, changed: () => void) {
@@ -64,7 +64,7 @@ export class Askers {
     this.#end();
   }
 
-  #callOnce(node: NodeId, asker: Asker): void {
+  #callOnce(node: NodeId, asker: Follower): void {
     if (asker.isCalled) return;
     asker.isCalled = true;
     // What else this turn writes goes with it.

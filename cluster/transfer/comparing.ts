@@ -12,7 +12,7 @@ import { numberOf } from './transfer-rows.js';
 const NOTHING_IS_RECENT_MS = 0;
 
 /** A place, and the nodes to compare it with. */
-export interface Asked {
+export interface PlaceCompared {
   readonly place: Place;
   readonly peers: readonly Peer[];
 }
@@ -39,7 +39,7 @@ export class Comparing {
    * Exchanges all these places. Returns for each place, by its number, the nodes that have the same keys now. Never
    * rejects.
    */
-  async equal(asked: readonly Asked[]): Promise<Map<number, Set<NodeId>>> {
+  async equal(asked: readonly PlaceCompared[]): Promise<Map<number, Set<NodeId>>> {
     const byPeer = new Map<Peer, SharedTree[]>();
     for (const { place, peers } of asked) {
       for (const peer of peers) byPeer.set(peer, [...(byPeer.get(peer) ?? []), place]);

@@ -32,14 +32,14 @@ export interface AwaitedKey {
   readonly waiting: number;
 }
 
-interface KeyLines extends Omit<AwaitedKey, 'waiting'> {
+interface LinesByKind extends Omit<AwaitedKey, 'waiting'> {
   /** Who waits for a list gets nothing of a sorted set, and each group of a stream gets all that comes. */
   readonly byKind: Map<string, Line>;
 }
 
 export class LeadLines {
   readonly #parts: LeadParts;
-  readonly #keys = new Map<string, KeyLines>();
+  readonly #keys = new Map<string, LinesByKind>();
   #sweep: Timer | undefined;
 
   constructor(parts: LeadParts) {
@@ -92,11 +92,11 @@ export class LeadLines {
     const lines = this.#keys.get(String.fromCharCode(db) + owner);
     for (const line of lines?.byKind.values() ?? []) {
       line.written();
-      void this.#callNext(lines as KeyLines, line);
+      void this.#callNext(lines as LinesByKind, line);
     }
   }
 
-  async #callNext(lines: KeyLines, line: Line): Promise<void> {
+  async #callNext(lines: LinesByKind, line: Line): Promise<void> {
     // The write that has brought something ends first.
     await undefined;
     for (let goesOn = true; goesOn && this.#mayCall(lines, line); ) {
@@ -110,11 +110,11 @@ export class LeadLines {
   }
 
   /** Whoever waits for a group hears also that it is no more. */
-  #mayCall({ address }: KeyLines, line: Line): boolean {
+  #mayCall({ address }: LinesByKind, line: Line): boolean {
     return line.hearsOfEnd || this.#parts.mayHold(address);
   }
 
-  #tidy(lines: KeyLines): void {
+  #tidy(lines: LinesByKind): void {
     const { address, byKind } = lines;
     for (const [kind, line] of byKind) if (line.size === 0) byKind.delete(kind);
     // The lines may have gone during a call, and others may have begun since.

@@ -34,7 +34,7 @@ import { encodeSample, MOMENT, SAMPLE } from './sample.js';
 import { eachOf, ITEMS_A_STEP, joined, type Work, workNow } from './work.js';
 
 /** What a function gets besides the key. */
-export interface Asked {
+export interface KeyCall {
   /** As the client has sent them: `args[0]` is the command's name, and `args[1]` the key. */
   readonly args: readonly Buffer[];
   /** Takes the reply. */
@@ -51,7 +51,7 @@ export interface KeyFunction<T = unknown> {
    * Writes one reply to `asked.out`, or returns the text of an error. What it has changed before is undone then, if the type has `take`: others
    * must not have changed anything. Where it may take long, it is work that comes to that: others have their turn between, if they can.
    */
-  run(held: T, asked: Asked): string | undefined | Work<string | undefined>;
+  run(held: T, asked: KeyCall): string | undefined | Work<string | undefined>;
 }
 
 /** A collection that is read as one value becomes objects of up to 400 bytes each. V8 ends a process whose heap is full. */
@@ -67,7 +67,7 @@ export const ALL_ELEMENTS = '';
 /** What an encoded element takes beside its name and value. */
 const ELEMENT_BYTES = 14;
 
-/** `words` as `Asked.args`. The answer is a reply, which may be an error, and facts if they are asked for (`key-facts.ts`). */
+/** `words` as `KeyCall.args`. The answer is a reply, which may be an error, and facts if they are asked for (`key-facts.ts`). */
 export function encodeRequest(words: readonly Buffer[], resp: RespVersion): Buffer {
   let size = 5;
   for (const word of words) size += 4 + word.length;

@@ -22,7 +22,7 @@ export interface Api {
   queues: [Nothing, QueuesReport];
   groups: [{ readonly streams: readonly NamedKey[] }, readonly Group[]];
   keys: [{ readonly db: number; readonly prefix: string; readonly type: string; readonly cursor: string }, KeyPage];
-  key: [NamedKey, KeyView];
+  key: [NamedKey, ShownKey];
   elements: [NamedKey & { readonly type: string; readonly cursor: string }, ElementPage];
   merge: [NamedKey & { readonly token: string; readonly value: string }, Nothing];
 }
@@ -48,7 +48,7 @@ export interface KeyPage {
   readonly cursor: string;
 }
 
-export interface KeyView {
+export interface ShownKey {
   /** `none`: there is no such key. */
   readonly type: string;
   readonly ttlMs: number | null;

@@ -1,7 +1,7 @@
 /** One key: what each replica holds, and the siblings of a string. */
 import { createHash } from 'node:crypto';
 import type { NodeReply } from '../dump-files/node-client.js';
-import type { Copies, KeyView, Replica } from './api-fields.js';
+import type { Copies, Replica, ShownKey } from './api-fields.js';
 import { lengthOf } from './elements.js';
 import type { InsideClient } from './inside-client.js';
 import { ELEMENT_BYTES_MAX, SIBLINGS_BYTES_MAX, VALUE_BYTES_MAX } from './limits.js';
@@ -11,7 +11,7 @@ import { bytesOf, excerptOf, fieldsOf, listOf, textOf } from './replies.js';
 /** As in `DYNAMO VERSIONS`. */
 const HASH_DIGITS = 16;
 
-export async function keyView(client: InsideClient, key: Buffer): Promise<KeyView> {
+export async function keyView(client: InsideClient, key: Buffer): Promise<ShownKey> {
   // First: a read repairs what differs.
   const copies = await client.ask('DYNAMO', 'VERSIONS', key).then(copiesOf, (error: unknown) => {
     if (error instanceof Refusal && error.status === 403) return error.message;
@@ -27,7 +27,7 @@ export async function keyView(client: InsideClient, key: Buffer): Promise<KeyVie
   return { ...known, length, siblings: [{ bytes: beginning, length, sha256: '' }], token: null };
 }
 
-async function siblingsOf(client: InsideClient, key: Buffer): Promise<Pick<KeyView, 'siblings' | 'token'>> {
+async function siblingsOf(client: InsideClient, key: Buffer): Promise<Pick<ShownKey, 'siblings' | 'token'>> {
   const [token, values] = listOf(await client.ask('GET', key, 'CONTEXT'));
   let room = SIBLINGS_BYTES_MAX;
   const siblings = listOf(values)

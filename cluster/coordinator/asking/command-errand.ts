@@ -1,4 +1,5 @@
 /** HOT PATH. Commands on one key that travel together, and each get their answer. */
+import assert from 'node:assert/strict';
 import type { Failure } from '../../failure.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
@@ -34,15 +35,17 @@ export class CommandErrand extends Errand {
     this.#over = over;
   }
 
-  /** Before it sets out. False: they would be too many. */
+  /** False: they would be too many. */
   takes(commands: readonly ClientCommand[]): boolean {
+    assert(this.asked === 0, 'commands join an errand that has set out');
     if (this.#commands.length + commands.length > COMMANDS_A_TURN_MAX) return false;
     this.#commands = this.#commands.concat(commands);
     return true;
   }
 
-  /** Before it sets out: these ask what its only command does. */
+  /** These ask what its only command does. */
   shares(commands: readonly ClientCommand[]): true {
+    assert(this.asked === 0, 'a read shares an answer that was asked for before it');
     this.#sharers ??= [];
     this.#sharers.push(...commands);
     return true;

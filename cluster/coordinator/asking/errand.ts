@@ -12,6 +12,7 @@
  * The next one is asked only when the one before can't begin any more. A change that runs again finds out whether it has taken effect: see
  * `applyAgain`.
  */
+import assert from 'node:assert/strict';
 import type { Failure } from '../../failure.js';
 import { BUFFER } from '../../replica/replica.js';
 import type { Address } from '../../ring/address.js';
@@ -71,6 +72,7 @@ export abstract class Errand implements Modification, ReplyHandler {
   asked = 0;
   again = false;
   seen: Buffer | undefined = undefined;
+  /** While another node has it. */
   frame: Frame | undefined = undefined;
   protected readonly road: Carrier;
   /** With how many bytes it counts among the writes under way; -1: it does not, as it has not left this node. */
@@ -147,7 +149,7 @@ export abstract class Errand implements Modification, ReplyHandler {
 
   forwardReplied(peer: Peer, body: Buffer): void {
     const { node } = this.road;
-    const { frame } = this;
+    const frame = this.#leaveFrame();
     // Long answers of commands are used during this call.
     const isKept = body.length <= OBJECT_ANSWERED_MAX || !isCommand(this.change);
     let reply: ForwardedReply;
@@ -156,7 +158,7 @@ export abstract class Errand implements Modification, ReplyHandler {
     } catch (error) {
       if (!(error instanceof MalformedFields)) throw error;
       node.world.log.error({ peer: peer.id, reason: error.message }, 'a forwarded request was answered badly');
-      frame?.answered();
+      frame.answered();
       this.#fail({ code: 'OutcomeUnknown', reason: `the coordinator's answer was malformed: ${error.message}` });
       return;
     }
@@ -164,14 +166,21 @@ export abstract class Errand implements Modification, ReplyHandler {
     if (isLeft && !isKept) reply = decodeReply(Buffer.from(body));
     const object = this.#sound(reply.object);
     if (isLeft && object !== undefined) {
-      frame?.answered({ errand: this, reply, object });
+      frame.answered({ errand: this, reply, object });
       return;
     }
-    frame?.answered();
+    frame.answered();
     // W other nodes may hold it before it arrives here, and the next plain put of its client must replace it.
     if (object !== undefined && isPrimary(node, this.address))
       node.replica.merge(this.address, object, BUFFER, UNHEARD);
     this.answered(reply, false);
+  }
+
+  #leaveFrame(): Frame {
+    const { frame } = this;
+    assert(frame !== undefined, 'an errand is answered twice');
+    this.frame = undefined;
+    return frame;
   }
 
   /** The object of a reply, unless it comes from the future. What is asked for from now on gets higher counters. */
@@ -195,8 +204,8 @@ export abstract class Errand implements Modification, ReplyHandler {
   }
 
   failed(peer: Peer, reason: 'unreachable' | 'timeout' | 'refused'): void {
-    const { frame } = this;
-    frame?.answered();
+    const frame = this.#leaveFrame();
+    frame.answered();
     if (reason === 'refused') {
       this.#later(LEAD_MS_MAX);
       return;
@@ -208,7 +217,7 @@ export abstract class Errand implements Modification, ReplyHandler {
     this.#failure = { code: 'OutcomeUnknown', reason: `the coordinator became unreachable (${reason})` };
     const { forwarding, world } = this.road.node;
     // Until then the other node may still begin it. If it ran elsewhere first, the old value could be written over newer ones.
-    const leftMs = mayBeginForMs(world.clock, peer, frame?.sentUs ?? world.clock.monotonicUs(), forwarding.withinMs);
+    const leftMs = mayBeginForMs(world.clock, peer, frame.sentUs, forwarding.withinMs);
     if (leftMs <= 0) this.#startAgain(true);
     else world.timers.after(Math.ceil(leftMs) + 1, () => this.#startAgain(true));
   }

@@ -106,7 +106,7 @@ export class Session implements Keys {
           return;
         }
       }
-      const reading = new Reading(this.#order, heldKey(address), state, done);
+      const reading = new GetUnderWay(this.#order, heldKey(address), state, done);
       this.#order.readBegins(reading);
       new GetOperation(this.#node, address, reading, endReading, keyspace, placement).start();
       return;
@@ -119,12 +119,12 @@ export class Session implements Keys {
     const { keyspaces, replica, routes } = this.#node;
     for (const address of addresses) replica.ahead.expectRow(address);
     replica.ahead.fetchToRead();
-    const together = new GetsTogether<Reading<number>>(this.#node, endReading);
+    const together = new GetsTogether<GetUnderWay<number>>(this.#node, endReading);
     for (let index = 0; index < addresses.length; index++) {
       const address = addresses[index];
       const keyspace = keyspaces.ofRow(address);
       const placement = routes.placement(address.partition, keyspace.n);
-      const reading = new Reading(this.#order, heldKey(address), index, done);
+      const reading = new GetUnderWay(this.#order, heldKey(address), index, done);
       if (this.#order.isEmpty && together.takes(address, keyspace, placement, reading)) this.#order.readBegins(reading);
       else this.get(address, index, done);
     }
@@ -362,7 +362,7 @@ export class Session implements Keys {
   }
 }
 
-class Reading<T> extends ReadUnderWay {
+class GetUnderWay<T> extends ReadUnderWay {
   constructor(
     readonly order: ClientOrder<unknown>,
     held: string,
@@ -373,7 +373,7 @@ class Reading<T> extends ReadUnderWay {
   }
 }
 
-function endReading<T>(reading: Reading<T>, failure: Failure | undefined, object: ObjectBytes | undefined): void {
+function endReading<T>(reading: GetUnderWay<T>, failure: Failure | undefined, object: ObjectBytes | undefined): void {
   reading.done(reading.state, failure, object);
   reading.order.readEnded(reading);
 }

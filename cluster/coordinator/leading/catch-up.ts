@@ -15,7 +15,7 @@ import type { Leads } from './leads.js';
 import { ASK_OWED } from './leads-message.js';
 import { CATCH_UP_AGAIN_MS } from './limits.js';
 
-interface Around {
+interface CatchUpParts {
   readonly timers: Timers;
   readonly leads: Leads;
   readonly others: { values(): Iterable<Peer> };
@@ -27,12 +27,12 @@ interface Around {
 }
 
 export class CatchUp implements BackgroundTask {
-  readonly #around: Around;
+  readonly #around: CatchUpParts;
   readonly #pause: Pause;
   #running: Promise<void> | undefined;
   #isStopped = false;
 
-  constructor(around: Around) {
+  constructor(around: CatchUpParts) {
     this.#around = around;
     this.#pause = new Pause(around.timers);
   }

@@ -11,28 +11,28 @@ import { isEarlier } from './earlier-versions.js';
 import { encodeReach } from './leads-message.js';
 import { LOST_AGAIN_MS, REACH_MS_MAX } from './limits.js';
 
-interface Around {
+interface LinksAround {
   readonly world: Pick<World, 'timers'>;
   readonly others: { get(id: NodeId): Peer | undefined; values(): Iterable<Peer> };
   /** How many nodes have to be there so that anything can be written. */
   readonly writersMin: number;
 }
 
-interface Standing {
+interface FindsOut {
   /** Whether it still has to be found out. */
   isIn(id: NodeId): boolean;
   isOut(id: NodeId): void;
 }
 
 export class LostLinks {
-  readonly #around: Around;
-  readonly #standing: Standing;
+  readonly #around: LinksAround;
+  readonly #standing: FindsOut;
   readonly #lost = new Set<NodeId>();
   /** Who reaches those. */
   readonly #via = new Map<NodeId, Peer>();
   #isStopped = false;
 
-  constructor(around: Around, standing: Standing) {
+  constructor(around: LinksAround, standing: FindsOut) {
     this.#around = around;
     this.#standing = standing;
   }

@@ -60,7 +60,7 @@ export interface RunsTurns {
   /** A transaction has made this of a key that this node leads. Gives the elements rows if there are too many for one value. */
   grow(address: Address, object: ObjectBytes): void;
 
-  /** The object of a key for a transaction, whose node may have the rows of a large collection. Only for whoever has the key's turn. */
+  /** The object of a key for a transaction, whose node may have the rows of a large collection. Asserts that the key is taken. */
   give(address: Address, object: ObjectBytes, hasRows: boolean): Promise<GivenKey | Failure>;
 
   /**

@@ -3,6 +3,7 @@
  * under way has its turn together (`turn.ts`).
  */
 
+import assert from 'node:assert/strict';
 import type { Summary } from '../../census/collections.js';
 import type { Failure } from '../../failure.js';
 import { type Address, isElement } from '../../ring/address.js';
@@ -138,6 +139,7 @@ export class Turns implements RunsTurns {
 
   async give(address: Address, object: ObjectBytes, hasRows: boolean): Promise<GivenKey | Failure> {
     const node = this.#nodeOf();
+    assert(!node.keyLines.isFree(address.name), 'a key is given without its turn');
     const large = this.#collections();
     let now = object;
     for (let tries = 0; tries < AGREE_TRIES_MAX; tries++) {

@@ -25,7 +25,7 @@ const NOTHING: Buffer = Buffer.alloc(0);
 
 export class UnreadTogether implements GathersUnread {
   readonly #nodeOf: () => Coordination;
-  #steps: Step[] = [];
+  #steps: UnreadStep[] = [];
 
   /** `nodeOf` gives that of which this is a part. */
   constructor(nodeOf: () => Coordination) {
@@ -37,7 +37,7 @@ export class UnreadTogether implements GathersUnread {
     if (step === undefined) {
       if (!areCompared(placement, keyspace)) return false;
       const node = this.#nodeOf();
-      step = new Step(node, placement, keyspace);
+      step = new UnreadStep(node, placement, keyspace);
       this.#steps.push(step);
       if (this.#steps.length === 1) node.world.timers.endOfTurn(this.#begin);
     }
@@ -62,7 +62,7 @@ function areCompared({ targets, n }: Placement, { r, durability }: KeyspaceRow):
   return true;
 }
 
-class Step implements ReplyHandler, Hedgeable {
+class UnreadStep implements ReplyHandler, Hedgeable {
   readonly turns: WritesUnread[] = [];
   readonly #node: Coordination;
   readonly #placement: Placement;

@@ -232,6 +232,8 @@ export class Taking implements QueuedChange {
   }
 
   #took(address: Address, local: ObjectBytes | null, read: ObjectBytes | undefined): void {
+    // The key may have been given back while it was read.
+    if (this.#hasEnded) return;
     const { turns, identity, replica } = this.#node;
     const survivors = read && replica.survivorsOf(address.db, read);
     const object = local === null || survivors === undefined ? (local ?? survivors) : joinBytes(local, survivors);

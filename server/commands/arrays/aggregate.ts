@@ -11,7 +11,7 @@ import { fromDouble, isBelow, type LongDouble, longDoubleText, parseLongDouble, 
 import { onArray } from './on-array.js';
 
 /** Writes the reply. */
-type Operation = (elements: readonly Element[], out: ReplyBuffer, args: readonly Buffer[]) => Work<void>;
+type Aggregation = (elements: readonly Element[], out: ReplyBuffer, args: readonly Buffer[]) => Work<void>;
 
 /** Redis prints a double with an exponent if it has more zeros at its end, or if it is far from 1 and has many decimals. */
 const PLAIN_DOUBLE = /^-?(?:0|[1-9]\d*(?<!0{8}))\.\d{1,6}$|^-?(?:0\.(?!000)|[1-9]\d{0,3}\.)\d+$/;
@@ -42,7 +42,7 @@ function folding<T>(
   read: (value: Buffer) => T | undefined,
   join: (a: T, b: T) => T,
   write: (out: ReplyBuffer, result: T) => void,
-): Operation {
+): Aggregation {
   return function* (elements, out) {
     let result: T | undefined;
     yield* eachOf(elements, ({ value }) => {
@@ -54,9 +54,9 @@ function folding<T>(
   };
 }
 
-const ofNumbers = (join: (a: LongDouble, b: LongDouble) => LongDouble): Operation =>
+const ofNumbers = (join: (a: LongDouble, b: LongDouble) => LongDouble): Aggregation =>
   folding(numberIn, join, (out, result) => out.bulkText(longDoubleText(result)));
-const ofBits = (join: (a: bigint, b: bigint) => bigint): Operation =>
+const ofBits = (join: (a: bigint, b: bigint) => bigint): Aggregation =>
   folding(integerIn, join, (out, result) => out.integer(result));
 
 function* matching(elements: readonly Element[], out: ReplyBuffer, args: readonly Buffer[]): Work<void> {
@@ -68,7 +68,7 @@ function* matching(elements: readonly Element[], out: ReplyBuffer, args: readonl
 }
 
 /** `USED` looks at no element. */
-const OPERATIONS: ReadonlyMap<string, Operation | undefined> = new Map([
+const OPERATIONS: ReadonlyMap<string, Aggregation | undefined> = new Map([
   ['SUM', ofNumbers(plus)],
   ['MIN', ofNumbers((a, b) => (isBelow(b, a) ? b : a))],
   ['MAX', ofNumbers((a, b) => (isBelow(a, b) ? b : a))],
@@ -79,7 +79,7 @@ const OPERATIONS: ReadonlyMap<string, Operation | undefined> = new Map([
   ['USED', undefined],
 ]);
 
-function operationOf(args: readonly Buffer[]): (IndexRange & { readonly operation: Operation | undefined }) | string {
+function operationOf(args: readonly Buffer[]): (IndexRange & { readonly operation: Aggregation | undefined }) | string {
   const range = rangeIn(args);
   if (typeof range === 'string') return range;
   const name = keyword(args[4]);

@@ -1,5 +1,5 @@
 /** Rows of commands on an array. */
-import type { Asked, KeyFunction } from '../../collections/key-function.js';
+import type { KeyCall, KeyFunction } from '../../collections/key-function.js';
 import { ARRAY, type SparseArray } from '../../collections/sparse-array.js';
 import type { Server } from '../../server.js';
 import { type CommandRow, refuse } from '../command.js';
@@ -8,7 +8,7 @@ import { onKey } from '../on-key.js';
 interface ArrayRow<Parsed> extends Omit<CommandRow, 'run'> {
   /** What the arguments say, or the error. Redis looks at them before the key. */
   readonly parse: (args: readonly Buffer[]) => Parsed | string;
-  readonly run: (array: SparseArray, parsed: Parsed, asked: Asked) => ReturnType<KeyFunction['run']>;
+  readonly run: (array: SparseArray, parsed: Parsed, asked: KeyCall) => ReturnType<KeyFunction['run']>;
 }
 
 export function onArray<Parsed>({ parse, run, ...row }: ArrayRow<Parsed>): CommandRow {

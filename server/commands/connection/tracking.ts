@@ -19,13 +19,13 @@ const NOT_TRACKING =
 const YES_WITHOUT_OPTIN = 'ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.';
 const NO_WITHOUT_OPTOUT = 'ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.';
 
-interface Asked {
+interface TrackingOptions {
   readonly choice: TrackingChoice;
   readonly prefixes: readonly string[];
 }
 
 /** The options behind `ON` or `OFF`, or an error. */
-function optionsOf(args: readonly Buffer[], isClient: (id: number) => boolean): Asked | string {
+function optionsOf(args: readonly Buffer[], isClient: (id: number) => boolean): TrackingOptions | string {
   const words = new Set<string>();
   const prefixes: string[] = [];
   let redirect = 0;
@@ -59,7 +59,7 @@ function optionsOf(args: readonly Buffer[], isClient: (id: number) => boolean): 
 }
 
 /** Why a client can't track keys in that way. */
-function misfit({ tracker }: ClientConnection, { choice, prefixes }: Asked): string | undefined {
+function misfit({ tracker }: ClientConnection, { choice, prefixes }: TrackingOptions): string | undefined {
   const { isBroadcast, isOptIn, isOptOut } = choice;
   const before = tracker?.choice;
   if (!isBroadcast && prefixes.length > 0) return PREFIX_WITHOUT_BCAST;

@@ -1,5 +1,5 @@
 /** Fields that expire, as in Redis 7.4. */
-import type { Asked } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-function.js';
 import { HASH, type Keyed } from '../../collections/keyed.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
@@ -65,7 +65,7 @@ export function fieldsAt(args: readonly Buffer[], at: number, badCount = NOT_POS
 /** Writes an answer for each field, or returns the text of an error. `answer` is only asked for fields that exist. */
 function answerEach(
   hash: Keyed,
-  { args, out }: Asked,
+  { args, out }: KeyCall,
   at: number,
   badCount: string,
   answer: (field: string, expiryMs: number) => number,

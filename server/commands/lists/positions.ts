@@ -1,5 +1,5 @@
 /** `LPOS`. */
-import type { Asked } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-function.js';
 import { LIST, type List } from '../../collections/list.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
@@ -61,7 +61,7 @@ function search(list: List, { rank, isBack, count, most }: Search, wanted: Buffe
   return found;
 }
 
-function answerPositions(list: List, { args, out }: Asked): string | undefined {
+function answerPositions(list: List, { args, out }: KeyCall): string | undefined {
   const wanted = searchOf(args);
   if (typeof wanted === 'string') return wanted;
   const found = search(list, wanted, args[2]);

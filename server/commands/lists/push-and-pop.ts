@@ -1,6 +1,6 @@
 /** Commands at the ends of a list. */
 
-import type { Asked } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-function.js';
 import { LIST, type List } from '../../collections/list.js';
 import type { Work } from '../../collections/work.js';
 import { parseInt64 } from '../arguments/words.js';
@@ -39,7 +39,7 @@ function popping(name: string, isLeft: boolean, summary: string): CommandRow {
   });
 }
 
-function* pop(list: List, isLeft: boolean, { args, out }: Asked): Work<undefined> {
+function* pop(list: List, isLeft: boolean, { args, out }: KeyCall): Work<undefined> {
   if (args[2] === undefined) {
     const value = list.pop(isLeft);
     if (value === undefined) out.nullBulk();

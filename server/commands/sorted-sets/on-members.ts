@@ -1,5 +1,5 @@
 /** Rows of commands on one sorted set. */
-import type { Asked, KeyFunction } from '../../collections/key-function.js';
+import type { KeyCall, KeyFunction } from '../../collections/key-function.js';
 import { SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
 import type { CommandRow } from '../command.js';
 import { onKey } from '../on-key.js';
@@ -8,7 +8,7 @@ interface MembersRow<Wish> extends Omit<CommandRow, 'run'> {
   /** What the arguments ask for, or the text of an error. Redis reads them before it looks at the key. */
   read(args: readonly Buffer[]): string | Wish;
   /** As `KeyFunction.run`. */
-  run(members: SortedSet, asked: Asked, wish: Wish): ReturnType<KeyFunction['run']>;
+  run(members: SortedSet, asked: KeyCall, wish: Wish): ReturnType<KeyFunction['run']>;
 }
 
 /** As `onKey`, for commands that have to read their arguments. */

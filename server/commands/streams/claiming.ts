@@ -1,6 +1,6 @@
 /** `XCLAIM` and `XAUTOCLAIM`: a consumer takes over what another one has not acknowledged. */
 import type { Element } from '../../../cluster/version/collection.js';
-import type { Asked } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-function.js';
 import { isIdle } from '../../collections/pending-entry.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import type { Group } from '../../collections/stream-group.js';
@@ -88,7 +88,7 @@ function idleOf(args: readonly Buffer[], name: string): number | string {
   return idle === undefined ? `ERR Invalid min-idle-time argument for ${name}` : Math.max(0, Number(idle));
 }
 
-function claim(stream: Stream, { args, out, nowMs }: Asked): string | undefined {
+function claim(stream: Stream, { args, out, nowMs }: KeyCall): string | undefined {
   const group = stream.group(args[2].toString('latin1'));
   if (group === undefined) return noGroup(args);
   const idleMs = idleOf(args, 'XCLAIM');
@@ -150,7 +150,7 @@ function readSearch(args: readonly Buffer[]): Search | string {
   return { idleMs, start: start.id, count, isJustId };
 }
 
-function claimIdle(stream: Stream, { args, out, nowMs }: Asked): string | undefined {
+function claimIdle(stream: Stream, { args, out, nowMs }: KeyCall): string | undefined {
   const search = readSearch(args);
   if (typeof search === 'string') return search;
   const group = stream.group(args[2].toString('latin1'));

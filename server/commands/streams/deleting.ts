@@ -1,5 +1,5 @@
 /** `XDELEX` and `XACKDEL`: delete entries, and say what becomes of those that groups have not acknowledged. */
-import type { Asked } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-function.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import { INVALID_ID } from '../../collections/stream-id.js';
 import type { Unacknowledged } from '../../collections/stream-trim.js';
@@ -57,7 +57,7 @@ function deleting(
 ): Pick<Parameters<typeof onKey<Stream>>[1], 'run' | 'takesMany'> {
   return {
     takesMany: true,
-    run(stream: Stream, { args, out }: Asked) {
+    run(stream: Stream, { args, out }: KeyCall) {
       const deletion = readDeletion(args, first);
       if (typeof deletion === 'string') return deletion;
       const { ids: given, unacknowledged } = deletion;

@@ -1,5 +1,5 @@
 import type { Element } from '../../../cluster/version/collection.js';
-import type { Asked, KeyFunction } from '../../collections/key-function.js';
+import type { KeyCall, KeyFunction } from '../../collections/key-function.js';
 import { deliveries, idleMs, isIdle, type Pending } from '../../collections/pending-entry.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import type { Group } from '../../collections/stream-group.js';
@@ -12,7 +12,7 @@ import { firstOf, writeEntries, writeEntry } from './entry-replies.js';
 export const GONE = 'UNBLOCKED the stream key no longer exists';
 const GROUP_GONE = 'NOGROUP the consumer group this client was blocked on no longer exists';
 
-type Run = (stream: Stream, group: Group, asked: Asked) => void;
+type Run = (stream: Stream, group: Group, asked: KeyCall) => void;
 
 /** Finds the group that the arguments name. */
 function onGroup(run: Run): KeyFunction<Stream> {
@@ -86,14 +86,14 @@ function countIn(args: readonly Buffer[]): number {
   return Number(args[5].toString('latin1')) || Number.POSITIVE_INFINITY;
 }
 
-function readNew(stream: Stream, group: Group, asked: Asked): void {
+function readNew(stream: Stream, group: Group, asked: KeyCall): void {
   const entries = takeNew(stream, group, asked, countIn(asked.args));
   if (entries.length === 0) asked.out.nullBulk();
   else writeEntries(asked.out, entries);
 }
 
 /** Gives the consumer the first entries that are new to the group. */
-function takeNew(stream: Stream, group: Group, { args, nowMs }: Asked, most: number): readonly Element[] {
+function takeNew(stream: Stream, group: Group, { args, nowMs }: KeyCall, most: number): readonly Element[] {
   const entries = firstOf(stream.newTo(group), most);
   if (entries.length === 0) return entries;
   const consumer = args[3].toString('latin1');
@@ -114,7 +114,7 @@ function takeNew(stream: Stream, group: Group, { args, nowMs }: Asked, most: num
   return entries;
 }
 
-function readAgain(stream: Stream, group: Group, behind: string, { args, out, nowMs }: Asked): void {
+function readAgain(stream: Stream, group: Group, behind: string, { args, out, nowMs }: KeyCall): void {
   const name = args[3].toString('latin1');
   group.see(name, nowMs);
   const pending = group.consumer(name)?.pending;

@@ -1,5 +1,5 @@
 /** `XGROUP`: makes and removes groups and consumers. */
-import type { Asked, KeyFunction } from '../../collections/key-function.js';
+import type { KeyCall, KeyFunction } from '../../collections/key-function.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import { HIGHEST_ID, INVALID_ID, LOWEST_ID, parseId } from '../../collections/stream-id.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
@@ -15,7 +15,7 @@ const BUSY = 'BUSYGROUP Consumer Group name already exists';
 const UNKNOWN = -1n;
 
 /** Returns the text of an error, before it has changed anything. */
-type Run = (stream: Stream, group: string, asked: Asked) => string | undefined;
+type Run = (stream: Stream, group: string, asked: KeyCall) => string | undefined;
 
 interface Options {
   readonly isMade: boolean;

@@ -1,5 +1,5 @@
 /** `XINFO`: what is known of a stream, its groups and their consumers. */
-import type { Asked, KeyFunction } from '../../collections/key-function.js';
+import type { KeyCall, KeyFunction } from '../../collections/key-function.js';
 import { type Consumer, deliveries, type Pending } from '../../collections/pending-entry.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import type { Group } from '../../collections/stream-group.js';
@@ -54,7 +54,7 @@ function readFull(args: readonly Buffer[]): number | string | undefined {
   return given < 0n ? COUNT : Number(given);
 }
 
-function writeStream(stream: Stream, { args, out, nowMs }: Asked): string | undefined {
+function writeStream(stream: Stream, { args, out, nowMs }: KeyCall): string | undefined {
   const count = readFull(args);
   if (typeof count === 'string') return count;
   const { length } = stream;
@@ -131,7 +131,7 @@ function writeDelivery(out: ReplyBuffer, { consumer, deliveredMs, count }: Pendi
   out.integer(deliveries(count));
 }
 
-function writeGroups(stream: Stream, { out }: Asked): undefined {
+function writeGroups(stream: Stream, { out }: KeyCall): undefined {
   listOf(stream.groups(), (to, group) =>
     writeMap(to, {
       name: group.name,
@@ -144,7 +144,7 @@ function writeGroups(stream: Stream, { out }: Asked): undefined {
   )(out);
 }
 
-function writeConsumers(stream: Stream, { args, out, nowMs }: Asked): string | undefined {
+function writeConsumers(stream: Stream, { args, out, nowMs }: KeyCall): string | undefined {
   const [key, , name] = args.slice(1).map((word) => word.toString('latin1'));
   const group = stream.group(name ?? '');
   if (group === undefined) return `NOGROUP No such consumer group '${name}' for key name '${key}'`;
@@ -156,7 +156,7 @@ function writeConsumers(stream: Stream, { args, out, nowMs }: Asked): string | u
   return undefined;
 }
 
-const RUNS: ReadonlyMap<string, (stream: Stream, asked: Asked) => string | undefined> = new Map([
+const RUNS: ReadonlyMap<string, (stream: Stream, asked: KeyCall) => string | undefined> = new Map([
   ['stream', writeStream],
   ['groups', writeGroups],
   ['consumers', writeConsumers],

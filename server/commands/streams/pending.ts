@@ -1,5 +1,5 @@
 /** `XACK` and `XPENDING`: entries that were given to consumers, and not acknowledged so far. */
-import type { Asked } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-function.js';
 import { deliveries, idleMs as idleOf, isIdle, type Pending } from '../../collections/pending-entry.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import type { Group } from '../../collections/stream-group.js';
@@ -45,7 +45,7 @@ function readPendingRange(args: readonly Buffer[]): PendingRange | string | unde
   return { start: start.id, end: end.id, count: Math.max(0, Number(count)), idleMs: Number(idle), consumer };
 }
 
-function writeSummary(group: Group, { out }: Asked): void {
+function writeSummary(group: Group, { out }: KeyCall): void {
   const { pending } = group;
   const [first, last] = [pending.at(0), pending.at(pending.size - 1)];
   out.array(4);
@@ -67,7 +67,11 @@ function writeSummary(group: Group, { out }: Asked): void {
   }
 }
 
-function writeRange(group: Group, { start, end, count, idleMs, consumer }: PendingRange, { out, nowMs }: Asked): void {
+function writeRange(
+  group: Group,
+  { start, end, count, idleMs, consumer }: PendingRange,
+  { out, nowMs }: KeyCall,
+): void {
   const pending = consumer === undefined ? group.pending : group.consumer(consumer)?.pending;
   const found: Pending[] = [];
   for (const one of pending?.from(pending.rankOf(({ id }) => id < start)) ?? []) {
@@ -84,7 +88,7 @@ function writeRange(group: Group, { start, end, count, idleMs, consumer }: Pendi
   }
 }
 
-function acknowledge(stream: Stream, { args, out }: Asked): string | undefined {
+function acknowledge(stream: Stream, { args, out }: KeyCall): string | undefined {
   const group = stream.group(args[2].toString('latin1'));
   // Redis looks at the ids only if the group exists.
   const ids = group === undefined ? [] : parseIds(args, 3);

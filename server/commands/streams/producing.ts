@@ -1,5 +1,5 @@
 /** `XCFGSET` and `XIDMPRECORD`: what a stream remembers of producers, which add each entry once with `XADD` and `IDMP`. */
-import type { Asked } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-function.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import { INVALID_ID, parseId } from '../../collections/stream-id.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
@@ -15,7 +15,7 @@ const SETTINGS: ReadonlyMap<string, readonly [max: number, unit: string]> = new 
   ['IDMP-MAXSIZE', [10_000, 'entries']],
 ]);
 
-function configure(stream: Stream, { args, out }: Asked): string | undefined {
+function configure(stream: Stream, { args, out }: KeyCall): string | undefined {
   if (stream.size === 0) return NO_SUCH_KEY;
   const given = new Map<string, number>();
   for (let at = 2; at < args.length; at += 2) {
@@ -38,7 +38,7 @@ function configure(stream: Stream, { args, out }: Asked): string | undefined {
   return undefined;
 }
 
-function record(stream: Stream, { args, out, nowMs }: Asked): string | undefined {
+function record(stream: Stream, { args, out, nowMs }: KeyCall): string | undefined {
   const id = parseId(args[4]);
   if (id === undefined) return INVALID_ID;
   if (args[2].length === 0) return 'ERR producer ID must be non-empty';

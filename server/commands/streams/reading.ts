@@ -43,7 +43,7 @@ const readBehind: KeyFunction<Stream> = {
 type Words = readonly (Buffer | string)[];
 
 /** How one of the streams is asked. */
-interface Asking {
+interface StreamQuestion {
   /** Also says whether the key is what it should be. */
   readonly look: Words;
   /** Undefined: the id is wrong. */
@@ -51,7 +51,7 @@ interface Asking {
   readonly error: string;
 }
 
-function askingFor({ ids, keys, group, isNoAck, claimMs }: Reading, index: number): Asking {
+function askingFor({ ids, keys, group, isNoAck, claimMs }: Reading, index: number): StreamQuestion {
   const [key, given] = [keys[index] as Buffer, ids[index] as Buffer];
   const text = given.toString('latin1');
   const id = text === NEW && group !== undefined ? NEW : parseId(given);
@@ -81,7 +81,7 @@ function askingFor({ ids, keys, group, isNoAck, claimMs }: Reading, index: numbe
   };
 }
 
-interface Asked {
+interface NamedStream {
   readonly index: number;
   readonly key: Buffer;
   readonly address: Address;
@@ -100,10 +100,10 @@ function readingStreams(call: Call, reading: Reading): (changed?: ReadonlySet<st
   let againMs = Number.POSITIVE_INFINITY;
 
   /** Returns what is wrong with a stream or an id. */
-  function* look(within: Keys, all: readonly Asked[]): Steps<Attempted> {
+  function* look(within: Keys, all: readonly NamedStream[]): Steps<Attempted> {
     const asks = all.map(({ address }, index): FunctionOfKey => [address, askings[index]?.look ?? []]);
     for (const [index, last] of (yield* functionSteps(within, asks, 2, only)).entries()) {
-      const asking = askings[index] as Asking;
+      const asking = askings[index] as StreamQuestion;
       if (!Buffer.isBuffer(last)) return last;
       if (isLast[index]) {
         const id = last.subarray(last.indexOf('\n') + 1, -2);
@@ -116,7 +116,7 @@ function readingStreams(call: Call, reading: Reading): (changed?: ReadonlySet<st
     return undefined;
   }
 
-  function* read(within: Keys, some: readonly Asked[], isWaiting: boolean): Steps<Attempted> {
+  function* read(within: Keys, some: readonly NamedStream[], isWaiting: boolean): Steps<Attempted> {
     const most = count || (isWaiting ? WAITED_COUNT : 0);
     const asks = some.map(
       ({ address, index }): FunctionOfKey => [address, askings[index]?.read?.(most, isWaiting) ?? []],
@@ -132,7 +132,7 @@ function readingStreams(call: Call, reading: Reading): (changed?: ReadonlySet<st
       } else if (found[0] === INTEGER) {
         againMs = Math.min(againMs, Number(found.toString('latin1', 1)));
       } else if (found.length > 5 || !NOTHING.includes(found.toString('latin1'))) {
-        const { key } = some[at] as Asked;
+        const { key } = some[at] as NamedStream;
         if (resp === 2) parts.push(Buffer.from('*2\r\n'));
         parts.push(Buffer.from(`$${key.length}\r\n`), key, Buffer.from('\r\n'), found);
       }
@@ -144,7 +144,7 @@ function readingStreams(call: Call, reading: Reading): (changed?: ReadonlySet<st
 
   return (changed) => {
     const isAll = changed === undefined || !hasLooked;
-    const asked = keys.flatMap((key, index): Asked[] =>
+    const asked = keys.flatMap((key, index): NamedStream[] =>
       isAll || changed.has(key.toString('latin1')) ? [{ index, key, address: connection.addressOf(key) }] : [],
     );
     function* steps(within: Keys, isWaiting: boolean): Steps<Attempted> {

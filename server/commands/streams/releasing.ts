@@ -1,5 +1,5 @@
 /** `XNACK`: a consumer gives back what it can't work on, so that others get it at once. */
-import type { Asked } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-function.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import { INVALID_ID } from '../../collections/stream-id.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
@@ -58,7 +58,7 @@ function readRelease(args: readonly Buffer[]): Release | string {
   return ids === undefined ? INVALID_ID : { ids, deliveriesAfter, isForced };
 }
 
-function release(stream: Stream, { args, out }: Asked): string | undefined {
+function release(stream: Stream, { args, out }: KeyCall): string | undefined {
   const group = stream.group(args[2].toString('latin1'));
   if (group === undefined) return noGroup(args);
   const wish = readRelease(args);

@@ -1,5 +1,5 @@
 /** Commands on the entries of a stream. */
-import type { Asked } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-function.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import {
   HIGHEST_ID,
@@ -26,7 +26,7 @@ const NOT_BEHIND = 'ERR The ID specified in XADD is equal or smaller than the ta
 const TOO_LARGE = 'ERR Elements are too large to be stored';
 const NO_SUCH_KEY = 'ERR no such key';
 
-function add(stream: Stream, { args, out, nowMs, place }: Asked): string | undefined {
+function add(stream: Stream, { args, out, nowMs, place }: KeyCall): string | undefined {
   const adding = readAdding(args);
   if (typeof adding === 'string') return adding;
   const { id: given, ifThere, trim, fieldsAt, insertion } = adding;
@@ -131,7 +131,7 @@ function readNewLast(args: readonly Buffer[]): NewLast | string {
   return { id, added, deletedId };
 }
 
-function setLast(stream: Stream, { args, out }: Asked): string | undefined {
+function setLast(stream: Stream, { args, out }: KeyCall): string | undefined {
   const last = readNewLast(args);
   if (typeof last === 'string') return last;
   const { id, added, deletedId } = last;

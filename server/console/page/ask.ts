@@ -48,7 +48,7 @@ export async function ask<Name extends keyof Api>(
   throw new AskFault(response.status, (await response.text().catch(unanswered)).trim());
 }
 
-export interface Asked<Answer> {
+export interface LatestAnswer<Answer> {
   /** The latest answer, also if a later question has failed. */
   readonly answer?: Answer;
   readonly fault?: AskFault;
@@ -62,9 +62,9 @@ export function useAsked<Answer>(
   question: (previous: Answer | undefined) => Promise<Answer>,
   inputs: readonly unknown[],
   pauseMs?: number | ((answer: Answer | undefined) => number),
-): Asked<Answer> {
+): LatestAnswer<Answer> {
   const subject = JSON.stringify(inputs);
-  const [asked, setAsked] = useState<Asked<Answer> & { readonly subject?: string }>({});
+  const [asked, setAsked] = useState<LatestAnswer<Answer> & { readonly subject?: string }>({});
   useEffect(() => {
     const ended = new AbortController();
     let answer: Answer | undefined;

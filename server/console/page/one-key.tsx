@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { NamedKey } from '../../insight/report-fields.js';
 import { bytesText } from '../../status/amounts.js';
-import type { Copies, Excerpt, KeyView, Replica, Version } from '../api-fields.js';
+import type { Copies, Excerpt, Replica, ShownKey, Version } from '../api-fields.js';
 import { UNASKED_ELEMENTS_MAX } from '../limits.js';
 import { ask, useAsked } from './ask.js';
 import { Pager, usePages } from './pages.js';
@@ -50,7 +50,7 @@ export function OneKey({ named }: { named: NamedKey }) {
   );
 }
 
-function Facts({ of: { type, length, ttlMs } }: { of: KeyView }) {
+function Facts({ of: { type, length, ttlMs } }: { of: ShownKey }) {
   if (type === 'none') return <Quiet>There is no such key.</Quiet>;
   const size = length === null ? [] : [type === 'string' ? bytesText(length) : countOf(length, 'element')];
   return (
@@ -61,7 +61,7 @@ function Facts({ of: { type, length, ttlMs } }: { of: KeyView }) {
   );
 }
 
-function Elements({ named, view: { type, length } }: { named: NamedKey; view: KeyView }) {
+function Elements({ named, view: { type, length } }: { named: NamedKey; view: ShownKey }) {
   const [isWanted, setWanted] = useState((length ?? 0) <= UNASKED_ELEMENTS_MAX);
   if (isWanted) return <ElementPages named={named} type={type} />;
   return (
@@ -92,7 +92,7 @@ function ElementPages({ named, type }: { named: NamedKey; type: string }) {
   );
 }
 
-function Replicas({ view }: { view: KeyView }) {
+function Replicas({ view }: { view: ShownKey }) {
   const { copies, type } = view;
   if (typeof copies === 'string') {
     return (
@@ -133,7 +133,7 @@ function agreementOf({ areEqual, replicas }: Copies): string {
   return haveAnswered ? 'all hold the same' : 'those that answer hold the same';
 }
 
-function Held({ version, view: { siblings } }: { version: Version; view: KeyView }) {
+function Held({ version, view: { siblings } }: { version: Version; view: ShownKey }) {
   const sibling = siblings.length > 1 ? siblings.findIndex(({ sha256 }) => sha256 === version.sha256) : -1;
   return (
     <div class="held" title={`dot ${version.dot}`}>

@@ -5,7 +5,7 @@ import { bytesText, countText, durationText } from '../../status/amounts.js';
 import type { NodeStatus } from '../../status/status-fields.js';
 import type { Excerpt } from '../api-fields.js';
 import { escaped } from '../readable.js';
-import type { Asked } from './ask.js';
+import type { LatestAnswer } from './ask.js';
 import { colourOf, nameOf } from './nodes.js';
 import { linkToKey } from './place.js';
 
@@ -29,7 +29,10 @@ export function Quiet({ children }: { children: ComponentChildren }) {
 }
 
 /** Shows an answer once it is there, and why it is not. */
-export function Answered<Answer>(props: { asked: Asked<Answer>; children: (answer: Answer) => ComponentChildren }) {
+export function Answered<Answer>(props: {
+  asked: LatestAnswer<Answer>;
+  children: (answer: Answer) => ComponentChildren;
+}) {
   const { answer, fault } = props.asked;
   return (
     <>

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { NamedKey } from '../../insight/report-fields.js';
 import { bytesText } from '../../status/amounts.js';
-import type { KeyView, Sibling } from '../api-fields.js';
+import type { ShownKey, Sibling } from '../api-fields.js';
 import { bytesOfText, escaped, plainText, unescaped } from '../readable.js';
 import { ask } from './ask.js';
 import { Quiet, timeText } from './parts.js';
@@ -11,7 +11,7 @@ export function letterOf(sibling: number): string {
   return sibling < 26 ? String.fromCharCode(65 + sibling) : String(sibling + 1);
 }
 
-export function Siblings({ named, view, written }: { named: NamedKey; view: KeyView; written: () => void }) {
+export function Siblings({ named, view, written }: { named: NamedKey; view: ShownKey; written: () => void }) {
   const { siblings, token, copies } = view;
   // One way for all, so that pieces of each can be put together.
   const hasEscapes = siblings.some(({ bytes }) => plainText(bytes) === undefined);

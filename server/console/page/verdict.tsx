@@ -2,13 +2,13 @@
 import type { ComponentChildren } from 'preact';
 import type { StatusReport } from '../../insight/status-report.js';
 import { countText } from '../../status/amounts.js';
-import type { Asked } from './ask.js';
+import type { LatestAnswer } from './ask.js';
 import { addressOf } from './nodes.js';
 import { Advice, countOf, timeText } from './parts.js';
 
 const FAULTS_SHOWN = 3;
 
-export function Verdict({ status: { answer, fault } }: { status: Asked<StatusReport> }) {
+export function Verdict({ status: { answer, fault } }: { status: LatestAnswer<StatusReport> }) {
   if (fault?.status === 403) {
     return <Banner kind="unknown" title="Your user may not see whether all is well" more="It needs +dynamo|status." />;
   }

@@ -1,12 +1,12 @@
 import type { StatusReport } from '../../insight/status-report.js';
 import type { NodeStatus } from '../../status/status-fields.js';
-import type { Asked } from './ask.js';
+import type { LatestAnswer } from './ask.js';
 import type { Place } from './place.js';
 
 /** What each view gets. */
 export interface ViewProps {
   readonly place: Place;
-  readonly status: Asked<StatusReport>;
+  readonly status: LatestAnswer<StatusReport>;
   /** Empty for a user who may not see the status. */
   readonly nodes: readonly NodeStatus[];
   readonly databases: number;

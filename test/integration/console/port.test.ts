@@ -8,7 +8,7 @@ import { NODE_PROGRAM, nodeFlags } from '../../../scripts/processes/node-start.j
 import { freePorts } from '../../../scripts/processes/ports.js';
 import { removeFolder } from '../../../scripts/processes/remove-folder.js';
 import { waitUntil } from '../../../scripts/processes/wait.js';
-import type { ElementPage, KeyView, Welcome } from '../../../server/console/api-fields.js';
+import type { ElementPage, ShownKey, Welcome } from '../../../server/console/api-fields.js';
 import { SOCKETS_MAX, VISITS_MAX } from '../../../server/console/limits.js';
 import { shown, TestAuthority, tlsArgs } from '../certificates.js';
 import { launchLine } from '../launched.js';
@@ -118,7 +118,7 @@ test.serial('bad requests get a reason, and the login goes on', async (t) => {
 test.serial('long values are cut, every element is on one page, and a merge keeps the expiry', async (t) => {
   const { address, client } = await shownCluster(t, 1, '--value-max-len', '4mb');
   const api = await loggedIn(address);
-  const viewOf = async (key: string) => JSON.parse((await api('key', { db: 0, key })).text) as KeyView;
+  const viewOf = async (key: string) => JSON.parse((await api('key', { db: 0, key })).text) as ShownKey;
   await client.set('long', 'x'.repeat(3_000_000));
   t.like(await viewOf('long'), { length: 3_000_000, token: null, siblings: [{ bytes: 'x'.repeat(2048) }] });
   await writeSiblings(client, 'uneven', ['x'.repeat(3_000_000), 'short']);

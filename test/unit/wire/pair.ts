@@ -28,7 +28,7 @@ export class Heard implements ReplyHandler {
   }
 }
 
-export interface Asked {
+export interface KeptRequest {
   readonly from: Inbound;
   readonly id: number;
   readonly text: string;
@@ -41,8 +41,8 @@ export class Requests implements PeerRequests {
     fetch: (): void => undefined,
     text: (_db: number, bytes: Buffer, start: number, end: number) => bytes.toString('latin1', start, end),
   };
-  readonly asked: Asked[] = [];
-  answer: (asked: Asked) => void = () => undefined;
+  readonly asked: KeptRequest[] = [];
+  answer: (asked: KeptRequest) => void = () => undefined;
   /** What a put is answered of a node that takes itself for the lead of its key. Undefined: it is taken. */
   refusal: number | undefined;
 

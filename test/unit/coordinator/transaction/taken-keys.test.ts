@@ -10,6 +10,7 @@ import {
 } from '../../../../cluster/coordinator/transaction/limits.js';
 import type { HeldThere } from '../../../../cluster/coordinator/transaction/taken.js';
 import type { Failure } from '../../../../cluster/failure.js';
+import { joinBytes } from '../../../../cluster/version/encoded.js';
 import { AS_LEAD } from '../../../../cluster/wire/limits.js';
 import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
 import { addressAt } from '../../address-at.js';
@@ -127,4 +128,25 @@ test('a transaction that another lead has overtaken is not written again and aga
   t.false(takenKeys.isTaken(address));
   await scripted.advance(10 * WRITE_AGAIN_MS);
   t.is(scripted.peer(0).puts.length, 1);
+});
+
+test('a key that was given back while it was read is not opened for the transaction', async (t) => {
+  const scripted = await ScriptedNode.open();
+  for (const peer of scripted.peers) peer.comparing = false;
+  const { takenKeys, turns } = scripted.node;
+  const values = ['b', 'a'].map((name) => ({ actor: actorNamed(name), counter: 5, value: name }));
+  scripted.hold('k', joinBytes(objectWith(values[0]), objectWith(values[1])));
+  let opened = 0;
+  turns.give = async (_address, object) => {
+    opened++;
+    return { object };
+  };
+  const owner = scripted.peer(0).id;
+  for (const id of [1, 2]) {
+    takenKeys.take(owner, id, [{ address: addressAt(0, 0, 'k'), reads: true }], () => undefined);
+    if (id === 1) takenKeys.letGo(owner, id);
+    for (const get of scripted.peers.flatMap(({ gets }) => gets)) if (!get.isAnswered) get.replySame();
+    t.is(opened, id - 1);
+  }
+  takenKeys.stop();
 });
