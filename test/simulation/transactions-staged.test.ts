@@ -190,8 +190,10 @@ test.serial(
       story.transact(story.machines[at] ?? story.leadOf(keys[0] ?? ''), order.slice(0, 1), async (within) => {
         for (const key of order) {
           add(within, key, 1);
-          // What a command has not been given ends the run, and the next one has it.
-          if ((within.missing?.length ?? 0) > 0) return;
+          if (within.missing?.length === 0) continue;
+          // The next run has the key.
+          within.givesUp();
+          return;
         }
       }),
     );
@@ -218,23 +220,26 @@ test.serial('transactions of one node on one key share their messages', async (t
   t.deepEqual(await story.read(lead, hot), ['101']);
 });
 
-test.serial('a transaction that needs one more key, which is free, keeps those that it has', async (t) => {
-  t.timeout(BUSY_MS);
-  const story = await Story.begin();
-  const [hot, lead, second, third] = story.key();
-  const [free] = story.key();
-  const seen: (readonly string[])[] = [];
-  let other: ReturnType<Story['transact']> | undefined;
-  const asked = story.transact(second, [hot], async (within) => {
-    seen.push(await read(within, hot));
-    other ??= story.transact(third, [hot], async (others) => add(others, hot, 1));
-    await story.later(SECOND_MS / 10);
-    add(within, free, 1);
-  });
-  await story.until('both', () => asked.answer === 'done' && other?.answer === 'done');
-  t.deepEqual(seen, [[], []]);
-  t.deepEqual([await story.read(lead, hot), await story.read(lead, free)], [['1'], ['1']]);
-});
+test.serial(
+  'a transaction that needs one more key, which is free, keeps those that it has and runs once',
+  async (t) => {
+    t.timeout(BUSY_MS);
+    const story = await Story.begin();
+    const [hot, lead, second, third] = story.key();
+    const [free] = story.key();
+    const seen: (readonly string[])[] = [];
+    let other: ReturnType<Story['transact']> | undefined;
+    const asked = story.transact(second, [hot], async (within) => {
+      seen.push(await read(within, hot));
+      other ??= story.transact(third, [hot], async (others) => add(others, hot, 1));
+      await story.later(SECOND_MS / 10);
+      add(within, free, 1);
+    });
+    await story.until('both', () => asked.answer === 'done' && other?.answer === 'done');
+    t.deepEqual(seen, [[]]);
+    t.deepEqual([await story.read(lead, hot), await story.read(lead, free)], [['1'], ['1']]);
+  },
+);
 
 test.serial('a transaction adds to a large collection whose lead has dropped other keys since', async (t) => {
   t.timeout(BUSY_MS);

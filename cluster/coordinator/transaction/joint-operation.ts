@@ -51,7 +51,7 @@ export interface JointOperation {
 export interface RunsOperations {
   /** `after`: where an operation of the same client with some of the keys stands that has not ended. */
   run(operation: JointOperation, after: Place | undefined): Place;
-  /** Others had keys of an operation. */
+  /** Another node had keys of an operation. */
   hasWaited(operation: JointOperation): void;
 }
 

@@ -30,7 +30,7 @@ export const TOGETHER_MS_MAX = 20;
 export const WRONG_ASSUMPTIONS_MAX = 2;
 /** How many keys of a transaction a lead reads at a time. */
 export const KEYS_READ_AT_ONCE = 256;
-/** For so long after others had its keys, operations with the same first key go to its lead. So many keys are remembered. */
+/** For so long after another node had its keys, operations with the same first key go to its lead. So many keys are remembered. */
 export const CONTENDED_MS = 2_000;
 export const CONTENDED_MAX = 10_000;
 /** For so long a node that has declined operations is sent none. */

@@ -55,9 +55,9 @@ async function runSome(node: Coordination, open: readonly Open[]): Promise<reado
   const mayWait = open.length === 1 && !transaction.hasLeads && !wanted.some(({ isGuess }) => isGuess);
   if (mayWait) return runOnTaken(node, open, transaction, await transaction.take());
   const free = await transaction.takeFree();
-  if (typeof free !== 'string') return runOnTaken(node, open, transaction, free);
+  if (free !== undefined) return runOnTaken(node, open, transaction, free);
   // Others have some of the keys. Nobody waits for what he does not need.
-  if (free === 'refused') for (const { operation } of open) node.transactions.hasWaited(operation);
+  if (transaction.isContended) for (const { operation } of open) node.transactions.hasWaited(operation);
   const apart = byKeys(open, needsOf);
   if (apart.length === 1) {
     // Whoever has the named keys may need the guessed ones, and could not go on.

@@ -42,7 +42,7 @@ export class Sending {
     this.#nodeOf = nodeOf;
   }
 
-  /** Others had keys of this operation. */
+  /** Another node had keys of this operation. */
   hasWaited({ keys: [first], portable }: JointOperation): void {
     if (portable === undefined || first === undefined) return;
     const contended = this.#contended;

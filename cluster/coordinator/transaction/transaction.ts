@@ -48,7 +48,7 @@ import {
   WORK_MS_MAX,
 } from './limits.js';
 import { decodeTaken, encodeQuestion, failureIn, readable, type TransactionQuestion } from './message.js';
-import { type ChangedKey, GIVEN_AWAY, type Taken, type WantedKey } from './taken.js';
+import { type ChangedKey, CONTENDED, GIVEN_AWAY, type Taken, type WantedKey } from './taken.js';
 import { type Lend, ViewedKeys } from './viewed-keys.js';
 import { writeAll } from './write-all.js';
 import { writeOpened } from './write-key.js';
@@ -84,6 +84,7 @@ export class Transaction {
   /** The actors under which they mint for missing keys. */
   readonly #actors = new Map<NodeId, Buffer>();
   #writes = false;
+  #isContended = false;
 
   private constructor(node: Coordination, parts: Part[]) {
     this.#node = node;
@@ -125,18 +126,24 @@ export class Transaction {
     void this.#areHeldNow();
   }
 
-  /** Takes the keys at once, if nobody else has or wants any. Else it takes none: a lead has refused, or is late. Never rejects. */
-  async takeFree(): Promise<ViewedKeys | 'refused' | 'late'> {
-    const outcome = await new Promise<ViewedKeys | 'refused' | 'late'>((resolve) => {
-      const limit = this.#node.world.timers.after(TAKE_FREE_MS_MAX, () => resolve('late'));
+  /** Takes the keys at once, if nobody else has or wants any. Undefined: it has taken none. Never rejects. */
+  async takeFree(): Promise<ViewedKeys | undefined> {
+    const areTaken = await new Promise<boolean>((resolve) => {
+      const limit = this.#node.world.timers.after(TAKE_FREE_MS_MAX, () => resolve(false));
       // As nobody waits, the order of the leads does not matter.
       void Promise.all(this.#parts.map((part) => this.#addAt(part, 'add'))).then((given) => {
         limit.stop();
-        resolve(given.every(Boolean) ? this.#keys : 'refused');
+        resolve(given.every(Boolean));
       });
     });
-    if (typeof outcome === 'string') this.letGo();
-    return outcome;
+    if (areTaken) return this.#keys;
+    this.letGo();
+    return undefined;
+  }
+
+  /** Whether a lead has said that another node wants the same keys. */
+  get isContended(): boolean {
+    return this.#isContended;
   }
 
   /** Whether several nodes lead its keys. */
@@ -173,6 +180,7 @@ export class Transaction {
 
   async #addAt(part: Part, kind: 'add' | 'more'): Promise<boolean> {
     const taken = await this.#takeAt(part, kind);
+    this.#isContended ||= taken !== undefined && 'reason' in taken && taken.reason === CONTENDED.reason;
     return taken !== undefined && !('code' in taken) && (await this.#view(part, taken)) === undefined;
   }
 

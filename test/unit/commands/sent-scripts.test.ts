@@ -7,7 +7,7 @@ const ONE_REPLICA = { n: 1, r: 1, w: 1 };
 const COUNT = `EVAL 'return redis.call("incr", KEYS[1])' 1`;
 
 async function clusterOf(t: ExecutionContext, given: Readonly<Record<string, unknown>> = {}) {
-  const cluster = await LiveServer.startCluster(3, given);
+  const cluster = await LiveServer.startCluster(3, { luaTimeLimit: 60_000, ...given });
   t.teardown(() => Promise.all(cluster.map((server) => server.stop())));
   const clients = await Promise.all(cluster.map((server) => server.connect()));
   const counts = (name: 'transactions_sent' | 'transactions_run_again') =>
@@ -46,6 +46,20 @@ test('a script that nobody competes with stays at a node that is a replica of it
   t.deepEqual(counts('transactions_sent'), [0, 0, 0]);
 });
 
+test('scripts stay at their node where only plain commands of others want their keys', async (t) => {
+  const { clients, counts } = await clusterOf(t);
+  const [scripting, ...others] = clients;
+  const repeat = async (client: RawClient, request: string): Promise<void> => {
+    for (let round = 0; round < 100; round++) await client.ask(request);
+  };
+  await Promise.all([
+    repeat(scripting, `EVAL 'for _, key in ipairs(KEYS) do redis.call("append", key, "x") end' 4 a b c d`),
+    ...others.map((client) => repeat(client, 'APPEND a x\r\nAPPEND b x\r\nAPPEND c x\r\nAPPEND d x')),
+  ]);
+  t.is(await scripting.ask('STRLEN c'), ':300\r\n');
+  t.deepEqual(counts('transactions_sent'), [0, 0, 0]);
+});
+
 test("a script at another node has its client's database, protocol and order, and its errors", async (t) => {
   const { client, atLead, sent } = await apartFromLead(t);
   await client.ask('HELLO 3');
@@ -69,7 +83,7 @@ test('what a script publishes at another node comes once, before what its client
 
 test('a reply that is longer than a frame comes back whole', async (t) => {
   const { client, sent } = await apartFromLead(t);
-  const reply = await client.ask(`EVAL 'return string.rep("x", 20 * 2 ^ 20)' 1 k`);
+  const reply = await client.ask(`EVAL 'return string.rep(string.rep("x", 1024), 20 * 1024)' 1 k`);
   t.true(reply === bulk('x'.repeat(20 * 2 ** 20)), reply.slice(0, 100));
   t.is(sent(), 2);
 });
