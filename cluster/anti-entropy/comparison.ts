@@ -32,12 +32,12 @@ export interface Compared {
   readonly differing: readonly LeafKeys[];
 }
 
-/** Compares these trees with those of the peer. Rejects with `ExchangeFault`. */
+/** Compares these trees with those of the peer. Without `pause` leaves are compared once only. Rejects with `ExchangeFault`. */
 export async function compareTrees(
   forest: MerkleForest,
   peer: TreePeer,
-  pause: Pause,
   shared: readonly SharedTree[],
+  pause?: Pause,
 ): Promise<Compared> {
   const trees: SharedTree[] = [];
   const differing = async (asked: readonly TreeNodes[]): Promise<TreeNodes[]> => {
@@ -56,7 +56,7 @@ export async function compareTrees(
   };
   const roots = shared.map(({ n, partition }): TreeNodes => ({ n, partition, what: ROOT, index: 0 }));
   const leaves = await differing(await differing(await differing(roots)));
-  if (leaves.length === 0) return { trees, differing: [] };
+  if (leaves.length === 0 || pause === undefined) return { trees, differing: byTree(leaves) };
   if (!(await pause.sleep(SETTLE_MS))) throw new ExchangeFault('stopped');
   return { trees, differing: byTree(await differing(leaves)) };
 }

@@ -120,7 +120,7 @@ export class Exchange {
   }
 
   async #run(shared: readonly SharedTree[]): Promise<void> {
-    const { trees, differing } = await compareTrees(this.#node.forest, this.#treePeer, this.#pause, shared);
+    const { trees, differing } = await compareTrees(this.#node.forest, this.#treePeer, shared, this.#pause);
     this.#trees = trees;
     for (const { partition } of trees) this.#partitions.set(partition, { pushed: 0, pulled: 0, failed: 0 });
     for (const leaves of differing) await this.#exchangeLeaves(leaves);

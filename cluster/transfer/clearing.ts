@@ -88,10 +88,9 @@ export class Clearing {
     if (isOwn || inMotion) return undefined;
     const reachable = targets.slice(0, n).flatMap(({ peer }) => (peer?.reachable() === true ? [peer] : []));
     try {
+      // Writes come here no more, so a leaf that differs would still differ at a second look.
       const compared = await Promise.all(
-        reachable.map((peer) =>
-          compareTrees(forest, new TreePeer(this.#node, peer, this.#pause), this.#pause, [place]),
-        ),
+        reachable.map((peer) => compareTrees(forest, new TreePeer(this.#node, peer, this.#pause), [place])),
       );
       if (compared.some(({ trees }) => trees.length === 0)) return undefined;
       return new Map(reachable.map((peer, i) => [peer, compared[i]?.differing[0]?.leaves]));

@@ -2,6 +2,7 @@ import test from 'ava';
 import { PULL_ROWS_MAX } from '../../../cluster/background/limits.js';
 import { StoreError } from '../../../cluster/ports/store.js';
 import { UNSETTLED_A_PART } from '../../../cluster/replica/limits.js';
+import { RETIRE_PERIOD_MS } from '../../../cluster/transfer/limits.js';
 import { QUERY_KIND } from '../../../cluster/wire/queries.js';
 import { addressAt } from '../address-at.js';
 import type { ClusterOptions } from './transfer-cluster.js';
@@ -70,6 +71,21 @@ test.serial('a node that leaves hands everything over, says that it is gone, and
   await cluster.settle();
   t.true(leaver.isGone);
   t.false(cluster.machines.has('n1'));
+  t.deepEqual(await cluster.misplaced(), []);
+});
+
+test.serial('a node that leaves drops its rows without a pause, though others have newer ones', async (t) => {
+  const cluster = await filled(400, { founders: 4, partitionCount: 32 });
+  const { view, counters } = cluster.node('n1');
+  const { size } = await cluster.node('n1').rows();
+  view.leave();
+  while (counters.transfer_partitions_retired < 24) await cluster.advance(100);
+  await cluster.fill(400, 'new');
+  while (counters.transfer_keys_dropped === 0) await cluster.advance(100);
+  // Some partitions were given up a round later.
+  await cluster.advance(2 * RETIRE_PERIOD_MS);
+  t.is(counters.transfer_keys_dropped, size);
+  await cluster.settle();
   t.deepEqual(await cluster.misplaced(), []);
 });
 
