@@ -1,4 +1,4 @@
-/** Staged: a node that is no replica of a key sends an operation to its lead, and that one is slow, dies or sleeps. */
+/** Staged: a node that is no replica of a long collection sends an operation to its lead, and that one is slow, dies or sleeps. */
 import test from 'ava';
 import type { Keys } from '../../cluster/coordinator/keys.js';
 import { BUSY_MS } from './busy.js';
@@ -13,10 +13,14 @@ async function begin() {
   const [key, ...primaries] = story.key();
   const [lead] = primaries;
   const client = story.another(...primaries);
+  const long = `{${key}}long`;
+  await story.run(lead, 'SADD', long, ...Array.from({ length: 1_100 }, (_, at) => `${at}`));
+  const fetching = story.transact(client, [long], () => Promise.resolve());
+  await story.until('the collection to be fetched', () => fetching.answer === 'done');
   /** Where the operation has run. */
   const ranAt: Machine[] = [];
   const operationAt = (machine: Machine, workMs: number) => ({
-    wanted: [{ address: story.small.cluster.addressOf(key), reads: true }],
+    wanted: [key, long].map((name) => ({ address: story.small.cluster.addressOf(name), reads: true })),
     run: (within: Keys, end: () => void): void => {
       ranAt.push(machine);
       add(within, key, 1);

@@ -85,7 +85,7 @@ test.serial('a transaction that believes what it has assumed is found out', asyn
   await findsBroken(t, ViewedKeys.prototype, 'add', believing, scene, LOST);
 });
 
-test.serial('a node that also runs what it has sent to a lead is found out', async (t) => {
+test.serial('a node that also runs what it has sent away is found out', async (t) => {
   const { send } = Sending.prototype;
   const twice: Sending['send'] = function (this: Sending, parcel) {
     const operations = parcel.operations.map((operation) => ({ ...operation, done: () => undefined }));

@@ -5,6 +5,7 @@
 import type { Keys } from '../../cluster/coordinator/keys.js';
 import type { Guest, ReceiveGuest } from '../../cluster/coordinator/transaction/guests.js';
 import type { Failure } from '../../cluster/failure.js';
+import { runCommand } from './command.js';
 import type { Transaction } from './contradictions.js';
 import type { Tampering } from './machine.js';
 import { Prng } from './prng.js';
@@ -20,21 +21,22 @@ export interface TransfersOptions {
   readonly troubles: readonly TroubleKind[];
   /** Transactions name their first key only, as scripts may. */
   readonly namesOneKey?: true;
-  /** They may run at other nodes than those of their clients, as scripts may. */
+  /** They name a long collection too, and may run at the nodes that hold it, as scripts may. */
   readonly arePortable?: true;
   readonly tampering?: Tampering;
 }
 
 /** What is run together: each load under what its promises bear. */
 export const SCENES: Readonly<Record<string, Omit<TransfersOptions, 'seed' | 'durationMs'>>> = {
-  'transactions that are sent to leads are there once, and in one order, while nodes stand still until others have taken their place':
+  'transactions that are sent to other nodes are there once, and in one order, while nodes stand still until others have taken their place':
     { load: 'appended', troubles: ['freezes'], arePortable: true },
-  'a transaction that is sent to a lead takes effect as a whole or not at all, whichever node is killed meanwhile': {
-    load: 'merged',
-    troubles: ['kills'],
-    arePortable: true,
-  },
-  'nothing is lost of transactions that are sent to leads while one node after the other is cut off': {
+  'a transaction that is sent to another node takes effect as a whole or not at all, whichever node is killed meanwhile':
+    {
+      load: 'merged',
+      troubles: ['kills'],
+      arePortable: true,
+    },
+  'nothing is lost of transactions that are sent to other nodes while one node after the other is cut off': {
     load: 'merged',
     troubles: ['cutsOff'],
     namesOneKey: true,
@@ -102,6 +104,8 @@ export interface TransfersResult {
 const NODES = [3, 5];
 const CLIENTS = 5;
 const KEYS = ['a', 'b', 'c', 'd'];
+const LONG_KEY = 'long';
+const FEW = 2;
 const THINK_US_MAX = 8_000;
 /** Until what was begun is written everywhere. */
 const SETTLE_US = 8_000_000;
@@ -121,7 +125,8 @@ export async function simulateTransfers(asked: TransfersOptions): Promise<Transf
   const isSteady = troubles.every((kind) => TROUBLES[kind].isSteady);
   const isElastic = troubles.includes('members');
   const small = new SmallCluster({
-    nodes: random.pick(NODES),
+    nodes: arePortable ? Math.max(...NODES) : random.pick(NODES),
+    smallElementsMax: arePortable ? FEW : undefined,
     random,
     keyspaces: [isSteady ? ROW : STRICT_ROW],
     isElastic,
@@ -129,11 +134,21 @@ export async function simulateTransfers(asked: TransfersOptions): Promise<Transf
   });
   const { cluster, scheduler, violations } = small;
   await small.open();
+  if (arePortable) {
+    let isThere = false;
+    const fill = (session: Keys, done: (failure: Failure | undefined) => void): void =>
+      runCommand(session, ['SADD', LONG_KEY, ...'abcdefgh'], done);
+    small.ask(cluster.machines[0], fill, () => {
+      isThere = true;
+    });
+    await scheduler.run(scheduler.nowUs + READ_US, () => isThere);
+  }
   const attempts: Attempt[] = [];
   const operationOf = (attempt: Attempt): Pick<Guest, 'wanted' | 'run'> => ({
-    wanted: attempt.keys
-      .slice(0, namesOneKey ? 1 : undefined)
-      .map((key) => ({ address: cluster.addressOf(key), reads: true })),
+    wanted: [...attempt.keys.slice(0, namesOneKey ? 1 : undefined), ...(arePortable ? [LONG_KEY] : [])].map((key) => ({
+      address: cluster.addressOf(key),
+      reads: true,
+    })),
     run: (within, end) => void transfer(within, load, attempt, attempt.saw).then(end),
   });
   const receive: ReceiveGuest = (name) =>

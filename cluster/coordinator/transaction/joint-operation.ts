@@ -1,6 +1,6 @@
 import type { Failure } from '../../failure.js';
 import type { Address } from '../../ring/address.js';
-import type { WantedKey } from './taken.js';
+import type { TakenKey, WantedKey } from './taken.js';
 import type { ViewedKeys } from './viewed-keys.js';
 
 /** Where an operation stands: behind all at earlier places in the same line. */
@@ -51,8 +51,8 @@ export interface JointOperation {
 export interface RunsOperations {
   /** `after`: where an operation of the same client with some of the keys stands that has not ended. */
   run(operation: JointOperation, after: Place | undefined): Place;
-  /** Another node had keys of an operation. */
-  hasWaited(operation: JointOperation): void;
+  /** A lead has given this key to a transaction of this node. */
+  wasGiven(key: TakenKey): void;
 }
 
 /** What decides which operations have to keep their order. */

@@ -30,14 +30,16 @@ export const TOGETHER_MS_MAX = 20;
 export const WRONG_ASSUMPTIONS_MAX = 2;
 /** How many keys of a transaction a lead reads at a time. */
 export const KEYS_READ_AT_ONCE = 256;
-/** For so long after another node had its keys, operations with the same first key go to its lead. So many keys are remembered. */
-export const CONTENDED_MS = 2_000;
-export const CONTENDED_MAX = 10_000;
+/** A collection is long if it has so many times as many elements as one row holds. */
+export const LONG_TIMES = 2;
+/** For so long a node remembers a long collection of which it is no replica, and so many of them. */
+export const LONG_KNOWN_MS = 60_000;
+export const LONG_KNOWN_MAX = 10_000;
 /** For so long a node that has declined operations is sent none. */
 export const DECLINED_MS = 3_000;
 /** A longer operation runs at the node of its client. `TOGETHER_MAX` of them fit a frame. */
 export const SENT_BYTES_MAX = 64 * 1024;
-/** For so long a node waits for the answers to operations that it has sent, and for so long their lead keeps answers that were not asked for. */
+/** For so long a node waits for the answers to operations that it has sent, and for so long the other node keeps answers that were not asked for. */
 export const SENT_MS_MAX = 120_000;
 export const SENT_KEPT_MS = 5_000;
 /** A node that stops waits for so long for operations of others, and then declines further ones for a moment. */

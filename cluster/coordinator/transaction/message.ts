@@ -18,7 +18,7 @@
  *   hold      u8 5 | id u64                                                    does the lead still keep the keys for it?
  *   answer    u8 0, or nothing: it does not
  *   add       u8 6 | as `take`                                                 takes more keys, if nobody has or wants them
- *   answer    as for `take`; or nothing or a failure: it has taken none
+ *   answer    as for `take`, or nothing: it has taken none
  *   more      u8 7 | as `take`                                                 as `add`, if the lead still keeps keys for it
  *   take, add, more + 64: what the node holds itself. `asked` is followed by a stamp (`../asking/forward-stamp.ts`), each key by
  *                  known u8 | fingerprint u32, if known is 1

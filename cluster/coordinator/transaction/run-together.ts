@@ -57,7 +57,6 @@ async function runSome(node: Coordination, open: readonly Open[]): Promise<reado
   const free = await transaction.takeFree();
   if (free !== undefined) return runOnTaken(node, open, transaction, free);
   // Others have some of the keys. Nobody waits for what he does not need.
-  if (transaction.isContended) for (const { operation } of open) node.transactions.hasWaited(operation);
   const apart = byKeys(open, needsOf);
   if (apart.length === 1) {
     // Whoever has the named keys may need the guessed ones, and could not go on.

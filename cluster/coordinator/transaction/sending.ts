@@ -1,20 +1,27 @@
 /**
- * Sends operations to the lead of their first key, where that is better than to take their keys here: other nodes want the same keys, or this
- * node is no replica of them. There they share transactions with those of all other nodes (`guests.ts`).
+ * Sends operations to another node (`guests.ts`) if they name a long collection of which this node is no replica. Here each transaction would
+ * have to fetch all its elements.
+ *
+ * All others stay. If the other node dies, nobody can tell whether they have run; a transaction of this node always comes to a known end.
  */
 import { ask } from '../../background/peer-calls.js';
 import type { Failure } from '../../failure.js';
 import type { NodeId } from '../../ring/ring.js';
+import { elementCount } from '../../version/collection.js';
+import { newestKind, siblingsOffset, storedValue } from '../../version/encoded.js';
+import { COLLECTION } from '../../version/kinds.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND } from '../../wire/queries.js';
+import { isOpen } from '../asking/road.js';
 import { areElsewhere, fetchAnswers } from '../collections/long-answers.js';
-import { isPrimary, leadOf } from '../coordinate.js';
+import { isPrimary } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import { inLines, type JointOperation, type Portable } from './joint-operation.js';
-import { CONTENDED_MAX, CONTENDED_MS, DECLINED_MS, SENT_MS_MAX, TOGETHER_MAX } from './limits.js';
+import { DECLINED_MS, LONG_KNOWN_MAX, LONG_KNOWN_MS, LONG_TIMES, SENT_MS_MAX, TOGETHER_MAX } from './limits.js';
 import { readable } from './message.js';
 import { runTogether } from './run-together.js';
 import { decodeSentAnswers, encodeSent } from './sent-message.js';
+import type { TakenKey } from './taken.js';
 
 const LOST: Failure = { code: 'OutcomeUnknown', reason: 'the node that ran it became unreachable' };
 
@@ -28,8 +35,8 @@ interface Parcel {
 
 export class Sending {
   readonly #nodeOf: () => Coordination;
-  /** Until when other nodes count as wanting a first key, by its name; monotonic µs. The oldest comes first. */
-  readonly #contended = new Map<string, number>();
+  /** Until when a collection that was fetched counts as long, by its name; monotonic µs. The oldest comes first. */
+  readonly #long = new Map<string, number>();
   /** Until when a node that has declined is sent nothing. */
   readonly #declined = new Map<NodeId, number>();
   /** By client that has operations under way at other nodes: its later ones. */
@@ -42,14 +49,15 @@ export class Sending {
     this.#nodeOf = nodeOf;
   }
 
-  /** Another node had keys of this operation. */
-  hasWaited({ keys: [first], portable }: JointOperation): void {
-    if (portable === undefined || first === undefined) return;
-    const contended = this.#contended;
-    contended.delete(first.address.name);
-    contended.set(first.address.name, this.#nowUs() + CONTENDED_MS * 1000);
-    const [oldest] = contended.keys();
-    if (contended.size > CONTENDED_MAX && oldest !== undefined) contended.delete(oldest);
+  wasGiven({ address, object }: TakenKey): void {
+    if (object === null || newestKind(object) !== COLLECTION) return;
+    const count = elementCount(storedValue(object, siblingsOffset(object)));
+    if (count <= LONG_TIMES * this.#nodeOf().smallElementsMax) return;
+    const long = this.#long;
+    long.delete(address.name);
+    long.set(address.name, this.#nowUs() + LONG_KNOWN_MS * 1000);
+    const [oldest] = long.keys();
+    if (long.size > LONG_KNOWN_MAX && oldest !== undefined) long.delete(oldest);
   }
 
   /**
@@ -89,9 +97,9 @@ export class Sending {
 
   /** Which operations run here, and which elsewhere. Those that must keep their order stay together. */
   #split(operations: readonly JointOperation[]): { here: readonly JointOperation[]; parcels: readonly Parcel[] } {
-    if (!operations.some((operation) => this.#leadFor(operation))) return { here: operations, parcels: [] };
+    if (!operations.some((operation) => this.#homeOf(operation))) return { here: operations, parcels: [] };
     const parcels = inLines(operations, (operation) => operation).flatMap((line): Parcel | [] => {
-      const peer = this.#leadFor(line[0]);
+      const peer = line.map((operation) => this.#homeOf(operation)).find(Boolean);
       return peer !== undefined && line.every(isSendable) ? { peer, operations: line } : [];
     });
     const sent = new Set<JointOperation>(parcels.flatMap((parcel) => parcel.operations));
@@ -138,15 +146,25 @@ export class Sending {
     return areElsewhere(answer) ? fetchAnswers(answer, turns.longAnswers, () => peer) : answer;
   }
 
-  /** Undefined: it is best run here. */
-  #leadFor({ keys: [first], portable }: JointOperation): Peer | undefined {
-    if (portable === undefined || first === undefined) return undefined;
+  /** The first of the nodes that hold most of its long collections. Undefined: it is best run here. */
+  #homeOf({ keys, portable }: JointOperation): Peer | undefined {
+    if (portable === undefined || this.#long.size === 0) return undefined;
     const node = this.#nodeOf();
-    const { address } = first;
-    if (!this.#lasts(this.#contended, address.name) && isPrimary(node, address)) return undefined;
-    const peer = leadOf(node, address)?.peer;
-    const takesSome = peer?.reachable() === true && peer.takesTransactions() && !this.#lasts(this.#declined, peer.id);
-    return takesSome ? peer : undefined;
+    const addresses = keys.map(({ address }) => address);
+    const far = addresses.filter((address) => this.#lasts(this.#long, address.name) && !isPrimary(node, address));
+    if (far.length === 0) return undefined;
+    const near = addresses.filter((address) => isOpen(node, address));
+    const holders = [...far, ...near].flatMap((address) => {
+      const { targets, n } = node.routes.placement(address.partition, node.keyspaces.ofRow(address).n);
+      return targets.slice(0, n).flatMap(({ peer }) => (peer !== undefined && this.#takesSome(peer) ? peer : []));
+    });
+    const counts = holders.map((peer) => holders.filter((other) => other === peer).length);
+    const most = Math.max(...counts);
+    return most > near.length ? holders[counts.indexOf(most)] : undefined;
+  }
+
+  #takesSome(peer: Peer): boolean {
+    return peer.reachable() && peer.takesTransactions() && !this.#lasts(this.#declined, peer.id);
   }
 
   #lasts<K>(untilUs: Map<K, number>, key: K): boolean {

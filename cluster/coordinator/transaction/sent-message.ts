@@ -1,11 +1,11 @@
 /**
- * Operations that a node sends to a lead, and their answers: the bodies of `QUERY_KIND.operations`. Little-endian; append-only.
+ * Operations that a node sends to another, and their answers: the bodies of `QUERY_KIND.operations`. Little-endian; append-only.
  *
  * ```
  *   question  stamp 16 | id u64 | open from u64 | count u32 | count × (length u32 | request)
  *                  id: from the hybrid clock. open from: the node has the answers to all lower ids
  *                  count 0: it still waits for the answer to this id
- *   answer    counter u64 | count u32 | count × (length u32 | answer)          count 0: the lead does not know what has become of them
+ *   answer    counter u64 | count u32 | count × (length u32 | answer)          count 0: the other node does not know what has become of them
  *             nothing: it has run none of them, and never will
  *                  if it is too long for a frame: where it is (`../collections/long-answers.ts`)
  * ```

@@ -21,7 +21,7 @@ import { mergeAll } from './commit-at-all.js';
 import { LaterLetGo } from './later-let-go.js';
 import { COMMIT_LATE_MS, LOOKS_GONE, TRANSACTION_MS_MAX, TRANSACTIONS_LOOK_MS } from './limits.js';
 import { decodeChanged, encodeQuestion, readable } from './message.js';
-import { type ChangedKey, CONTENDED, GIVEN_AWAY, type GivesKeys, type TakeDone, type WantedKey } from './taken.js';
+import { type ChangedKey, GIVEN_AWAY, type GivesKeys, type TakeDone, type WantedKey } from './taken.js';
 import { Taking } from './taking.js';
 import { missedHere, writeAll } from './write-all.js';
 
@@ -87,15 +87,7 @@ export class TakenKeys implements GivesKeys {
 
   add(owner: NodeId, id: number, wanted: readonly WantedKey[], done: TakeDone): void {
     if (this.#areFree(wanted)) this.#begin(owner, id, wanted, done).goOn();
-    else done(this.#othersWant(owner, wanted) ? CONTENDED : undefined, undefined);
-  }
-
-  /** Whether a transaction of another node than `owner` has or wants one of these keys. */
-  #othersWant(owner: NodeId, wanted: readonly WantedKey[]): boolean {
-    const names = new Set(wanted.map(({ address }) => address.name));
-    return [...this.#takings.values()].some(
-      (taking) => taking.owner !== owner && taking.wants((name) => names.has(name)),
-    );
+    else done(undefined, undefined);
   }
 
   more(owner: NodeId, id: number, wanted: readonly WantedKey[], done: TakeDone): void {

@@ -13,12 +13,6 @@ export const GIVEN_AWAY = {
   reason: 'the transaction took too long, and its keys were given to others',
 } as const satisfies Failure;
 
-/** A lead has given none of the keys, because a transaction of another node has or wants one of them. */
-export const CONTENDED = {
-  code: 'Overloaded',
-  reason: 'a transaction of another node has its keys',
-} as const satisfies Failure;
-
 /** A key that an operation on several keys needs. */
 export interface WantedKey {
   readonly address: Address;
@@ -85,7 +79,7 @@ export interface GivesKeys {
    * If it is asked again for the same transaction, that keeps its places, and `done` takes the place of the earlier one.
    */
   take(owner: NodeId, id: number, wanted: readonly WantedKey[], done: TakeDone): void;
-  /** As `take`, if nobody has the keys or waits for them. Else it takes none, and `done` hears of no keys, and of no failure but `CONTENDED`. */
+  /** As `take`, if nobody has the keys or waits for them. Else it takes none, and `done` hears neither of a failure nor of keys. */
   add(owner: NodeId, id: number, wanted: readonly WantedKey[], done: TakeDone): void;
   /** As `add`, for a transaction that has keys here already. If these were given to others, it gets no more. */
   more(owner: NodeId, id: number, wanted: readonly WantedKey[], done: TakeDone): void;

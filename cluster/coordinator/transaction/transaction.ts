@@ -48,7 +48,7 @@ import {
   WORK_MS_MAX,
 } from './limits.js';
 import { decodeTaken, encodeQuestion, failureIn, readable, type TransactionQuestion } from './message.js';
-import { type ChangedKey, CONTENDED, GIVEN_AWAY, type Taken, type WantedKey } from './taken.js';
+import { type ChangedKey, GIVEN_AWAY, type Taken, type WantedKey } from './taken.js';
 import { type Lend, ViewedKeys } from './viewed-keys.js';
 import { writeAll } from './write-all.js';
 import { writeOpened } from './write-key.js';
@@ -84,7 +84,6 @@ export class Transaction {
   /** The actors under which they mint for missing keys. */
   readonly #actors = new Map<NodeId, Buffer>();
   #writes = false;
-  #isContended = false;
 
   private constructor(node: Coordination, parts: Part[]) {
     this.#node = node;
@@ -141,11 +140,6 @@ export class Transaction {
     return undefined;
   }
 
-  /** Whether a lead has said that another node wants the same keys. */
-  get isContended(): boolean {
-    return this.#isContended;
-  }
-
   /** Whether several nodes lead its keys. */
   get hasLeads(): boolean {
     return this.#parts.length > 1;
@@ -180,13 +174,13 @@ export class Transaction {
 
   async #addAt(part: Part, kind: 'add' | 'more'): Promise<boolean> {
     const taken = await this.#takeAt(part, kind);
-    this.#isContended ||= taken !== undefined && 'reason' in taken && taken.reason === CONTENDED.reason;
     return taken !== undefined && !('code' in taken) && (await this.#view(part, taken)) === undefined;
   }
 
   /** Returns why the keys that a lead has given can't be used. */
   #view(part: Part, taken: Taken): Promise<Failure | undefined> {
     this.#taken.add(part.lead);
+    for (const key of taken.keys) this.#node.transactions.wasGiven(key);
     const absent = taken.keys.find(({ object }) => object === null);
     if (absent !== undefined) this.#actors.set(part.lead.id, absent.actor);
     return this.#keys.add(taken, (...asked) => this.#lend(part, ...asked));

@@ -7,6 +7,7 @@ import type { Coordination } from '../coordination.js';
 import type { JointOperation, Place, RunsOperations } from './joint-operation.js';
 import { TOGETHER_MAX } from './limits.js';
 import { Sending } from './sending.js';
+import type { TakenKey } from './taken.js';
 
 class SharedTransaction implements Place {
   readonly operations: JointOperation[] = [];
@@ -41,8 +42,8 @@ export class Transactions implements RunsOperations {
     this.#sending = new Sending(nodeOf);
   }
 
-  hasWaited(operation: JointOperation): void {
-    this.#sending.hasWaited(operation);
+  wasGiven(key: TakenKey): void {
+    this.#sending.wasGiven(key);
   }
 
   run(operation: JointOperation, after: Place | undefined): Place {
