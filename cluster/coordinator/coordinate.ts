@@ -2,13 +2,21 @@ import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { NEVER_US } from './asking/forward-stamp.js';
-import type { ForwardedReply, ForwardedRequest } from './asking/forwarded.js';
+import type { ForwardedReply, ForwardedRequest, GetOrPut, Modification } from './asking/forwarded.js';
 import { commandsOf, encodeAnswers } from './changes/command.js';
 import { ANSWERS_MEMORY_BYTES } from './collections/limits.js';
 import type { Coordination } from './coordination.js';
 import { GetOperation } from './copies/get.js';
 import { spread } from './copies/spread.js';
-import { AskedChange, AskedCommands, type Asker, type Asking, type CommandsDone, type Seen } from './leading/asked.js';
+import {
+  AskedChange,
+  AskedCommands,
+  type Asker,
+  type Asking,
+  type ChangeDone,
+  type CommandsDone,
+  type Seen,
+} from './leading/asked.js';
 import { isNothingDone, lacksRoom } from './outcome.js';
 import { isAmongPrimaries, roleAt } from './placement.js';
 import { firstReachable, type Target } from './target.js';
@@ -27,44 +35,51 @@ export function coordinate(
   notAfterUs = NEVER_US,
   asker?: Asker,
 ): void {
+  // This node's counters for it are higher.
+  if (request.kind !== 'get') node.hybridClock.observe(request.asked);
+  if (request.kind === 'modify') runChange(node, request, answer, notAfterUs, asker);
+  else getOrPut(node, request, answer, notAfterUs);
+}
+
+function getOrPut(
+  node: Coordination,
+  request: GetOrPut,
+  answer: (reply: ForwardedReply) => void,
+  notAfterUs: number,
+): void {
   const { address } = request;
   const done = (_state: undefined, failure: Failure | undefined, object: ObjectBytes | undefined): void => {
     answer({ failure, applied: failure === undefined, previous: undefined, object });
   };
-  switch (request.kind) {
-    case 'get':
-      new GetOperation(node, address, undefined, done).start();
-      break;
-    case 'put':
-      if (node.takenKeys.waits(address, () => coordinate(node, request, answer, notAfterUs))) return;
-      // This node's counters for it are higher, as they are for a change.
-      node.hybridClock.observe(request.asked);
-      spread(
-        node,
-        [{ address, context: request.context, written: [request.written] }],
-        { notAfterUs, reusesMemory: true },
-        (failure, objects) => done(undefined, failure, objects[0]),
-      );
-      break;
-    case 'modify': {
-      node.hybridClock.observe(request.asked);
-      const seen = asker && seenBy(node, request, asker);
-      // A second run would do twice what it does.
-      const commands = request.again ? undefined : commandsOf(request.change);
-      if (commands !== undefined) runCommands(node, request, commands, answer, { notAfterUs, seen }, asker);
-      else {
-        const ranSince = request.again ? request.asked : undefined;
-        const asked = new AskedChange(
-          request.change,
-          ranSince,
-          (failure, applied, previous, object, isLeft) =>
-            answer({ failure: toldTo(asker, node, address, failure), applied, previous, object, isWritten: !isLeft }),
-          { notAfterUs, seen },
-        );
-        node.turns.run(address, asked);
-      }
-    }
+  if (request.kind === 'get') new GetOperation(node, address, undefined, done).start();
+  else if (!node.takenKeys.waits(address, () => getOrPut(node, request, answer, notAfterUs))) {
+    spread(
+      node,
+      [{ address, context: request.context, written: [request.written] }],
+      { notAfterUs, reusesMemory: true },
+      (failure, objects) => done(undefined, failure, objects[0]),
+    );
   }
+}
+
+function runChange(
+  node: Coordination,
+  request: Modification,
+  answer: (reply: ForwardedReply) => void,
+  notAfterUs: number,
+  asker: Asker | undefined,
+): void {
+  const { address, again, asked, change } = request;
+  const asking = { notAfterUs, seen: asker && seenBy(node, request, asker) };
+  // A second run would do twice what it does.
+  const commands = again ? undefined : commandsOf(change);
+  if (commands !== undefined) {
+    runCommands(node, request, commands, answer, asking, asker);
+    return;
+  }
+  const done: ChangeDone = (failure, applied, previous, object, isLeft) =>
+    answer({ failure: toldTo(asker, node, address, failure), applied, previous, object, isWritten: !isLeft });
+  node.turns.run(address, new AskedChange(change, again ? asked : undefined, done, asking));
 }
 
 function runCommands(
@@ -108,7 +123,7 @@ function toldTo(
 /** What `asker` has seen, if it and this node are primaries of the key, and it has no other replicas than those. */
 function seenBy(
   { keyspaces, routes }: Coordination,
-  { address, seen }: Extract<ForwardedRequest, { kind: 'modify' }>,
+  { address, seen }: Modification,
   { id, askedUs }: Asker,
 ): Seen | undefined {
   if (seen === undefined) return undefined;

@@ -236,7 +236,7 @@ class LeadFrame implements Frame {
         else if (keyspaces.ofRow(its) !== keyspace) others.push(row);
         else (routes.placement(its.partition, keyspace.n).group === placement.group ? group : others).push(row);
       }
-      this.#spread(group);
+      if (group.length > 0) this.#spread(group);
       left = others;
     }
     if (left.length > 0) this.#spread(left);
