@@ -100,8 +100,9 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   receiveScripts(server, () => listener.standIn());
   // Nobody is to log in here who was deleted while this node was away.
   await node.usersHeard();
-  const port = await listenForClients(listener, config, security);
+  // Clients come last: who gets a PONG finds the console and the metrics too.
   const page = config.consolePort === 0 ? undefined : await openConsole(server, listener);
+  const port = await listenForClients(listener, config, security);
   const chosen = config.clientPort === 0 ? { port } : {};
   node.replica.start();
   const secure = config.tlsPort === 0 ? {} : { tlsPort: config.tlsPort };
