@@ -31,11 +31,7 @@ test.serial('a copy is exact though the link, a node and the source break while 
   await writer.untilFollowed(third);
   await t.throwsAsync(third.set('key', 'of ours'), { message: /^READONLY/ });
   await t.throwsAsync(first.eval("return redis.call('SET', 'key', 'of ours')", 0), { message: /^READONLY/ });
-  // Who copies tells the nodes a little later.
-  await waitUntil('ROLE says that the link is up', READY_MS, async () => {
-    const role = String(await first.call('ROLE'));
-    return role.startsWith(`slave,127.0.0.1,${redis.port},connected,`) || role;
-  });
+  await untilNoted(first, redis.port);
 
   await theirs.call('CLIENT', 'KILL', 'TYPE', 'replica');
   await writer.untilFollowed(third);
@@ -76,6 +72,7 @@ test.serial('cartwheel follow goes on where it was killed, and ends by Ctrl-C', 
   const killed = spawn(process.execPath, [...args, '--replace'], { stdio: 'ignore' });
   t.teardown(() => killed.kill('SIGKILL'));
   await writer.untilFollowed(third);
+  await untilNoted(third, redis.port);
   killed.kill('SIGKILL');
   await writer.pass(10);
   const going = spawn(process.execPath, args, { stdio: 'ignore' });
@@ -194,6 +191,14 @@ class Writer {
     );
     await waitUntil('the copy has all', READY_MS, async () => (await seen()) === this.#passes || 'it is behind');
   }
+}
+
+/** Who copies tells the nodes a little later that it follows, and where another could go on. */
+function untilNoted(ours: Redis, sourcePort: number): Promise<void> {
+  return waitUntil('ROLE says that the link is up', READY_MS, async () => {
+    const role = String(await ours.call('ROLE'));
+    return role.startsWith(`slave,127.0.0.1,${sourcePort},connected,`) || role;
+  });
 }
 
 /** All keys of the databases that are written to, with their values in one order. */
