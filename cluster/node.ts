@@ -1,5 +1,4 @@
 import { AntiEntropy } from './anti-entropy/anti-entropy.js';
-import { MerkleForest } from './anti-entropy/merkle-forest.js';
 import { ForegroundGovernor, type GovernorFigures } from './background/foreground-governor.js';
 import type { Governor } from './background/governor.js';
 import { answerStrain, PeerStrains } from './background/peer-strains.js';
@@ -7,9 +6,8 @@ import { answerPull } from './background/pull.js';
 import type { BackgroundTask } from './background/task.js';
 import { tellingTime } from './clocks/clock-message.js';
 import { ClockRounds } from './clocks/clock-rounds.js';
-import { firstTime } from './clocks/first-time.js';
 import { FIRST_ANSWERS_MS } from './clocks/limits.js';
-import { WallClock } from './clocks/wall-clock.js';
+import type { WallClock } from './clocks/wall-clock.js';
 import { GapFilling } from './coordinator/asking/fill-gaps.js';
 import { answerStamp, greetWithStamp, Lateness } from './coordinator/asking/forward-stamp.js';
 import { type HeldWait, heldWrites } from './coordinator/asking/held-writes.js';
@@ -41,8 +39,6 @@ import { answerTransaction } from './coordinator/transaction/answer.js';
 import { Guests } from './coordinator/transaction/guests.js';
 import { TakenKeys } from './coordinator/transaction/taken-keys.js';
 import { Transactions } from './coordinator/transaction/transactions.js';
-import type { KeptDatabases } from './databases/database-message.js';
-import { loadDatabases } from './databases/database-row.js';
 import { Databases } from './databases/databases.js';
 import { FlushSweep } from './databases/flush-sweep.js';
 import { Evictor } from './eviction/evictor.js';
@@ -50,15 +46,12 @@ import type { Failure } from './failure.js';
 import type { HandoffNode } from './handoff/handoff-node.js';
 import { Hints } from './handoff/hints.js';
 import { OrphanSweep } from './handoff/orphan-sweep.js';
-import { recoverJournal } from './journal/journal-recovery.js';
-import type { RecoveredRows } from './journal/recovered-rows.js';
 import { KeyspaceAgreement } from './keyspaces/keyspace-agreement.js';
-import { Keyspaces } from './keyspaces/keyspaces.js';
+import type { Keyspaces } from './keyspaces/keyspaces.js';
 import { PortBook } from './membership/client-ports.js';
 import { GossipMembership } from './membership/gossip-membership.js';
-import { contactBy, gossipLinks } from './membership/links.js';
+import { gossipLinks } from './membership/links.js';
 import { isElastic, type Membership } from './membership/membership.js';
-import { openMembership, refuseAlone } from './membership/open-membership.js';
 import { Messages } from './messages/messages.js';
 import { type NodeOptions, wireOf } from './options.js';
 import { Peers } from './peers.js';
@@ -76,6 +69,7 @@ import { Reaper } from './reaping/reaper.js';
 import { ReapingRounds } from './reaping/rounds.js';
 import { Settling } from './reaping/settling.js';
 import { SignOfLife } from './reaping/sign-of-life.js';
+import { type Recalled, recall } from './recall.js';
 import { Replica } from './replica/replica.js';
 import type { Address } from './ring/address.js';
 import type { NodeId } from './ring/ring.js';
@@ -88,21 +82,16 @@ import { KeyWindows } from './scan/windows.js';
 import { ScriptBook } from './script-book.js';
 import { ConfiguredTexts } from './shared-texts/configured-texts.js';
 import { FOLLOWING, LIBRARIES, SharedTexts, USERS } from './shared-texts/shared-texts.js';
-import { loadTexts } from './shared-texts/text-row.js';
-import type { TextState } from './shared-texts/text-state.js';
-import { recallCounters, startAfter } from './storage/counter-mark.js';
-import { HeldBackStore } from './storage/held-back-store.js';
-import { Identity } from './storage/identity.js';
-import { removeSavedTrees } from './storage/left-behind.js';
+import type { HeldBackStore } from './storage/held-back-store.js';
+import type { Identity } from './storage/identity.js';
 import { sharedSync, syncStore } from './storage/sync-store.js';
 import { Tracking } from './tracking/tracking.js';
 import type { TransferProgress } from './transfer/progress.js';
 import { Transfer } from './transfer/transfer.js';
-import { forgetReceived } from './transfer/transfer-rows.js';
-import { Upgrade } from './upgrade.js';
-import { type ActorId, LIFE_BYTES, lifeOf, makeActor } from './version/actor.js';
+import type { Upgrade } from './upgrade.js';
+import { type ActorId, lifeOf } from './version/actor.js';
 import { ContextTokens } from './version/context-token.js';
-import { HybridClock } from './version/hybrid-clock.js';
+import type { HybridClock } from './version/hybrid-clock.js';
 import { Waiting } from './waiting/waiting.js';
 import { LinkWatch } from './wire/link-watch.js';
 import { Peer } from './wire/peer.js';
@@ -173,6 +162,7 @@ export class ClusterNode {
   /** What other nodes can ask this one. */
   readonly queries = new Queries();
   readonly #world: World;
+  readonly #hasMet: boolean;
   readonly #upgrade: Upgrade;
   readonly #store: Store;
   readonly #heldBack: HeldBackStore | undefined;
@@ -191,81 +181,22 @@ export class ClusterNode {
    * cluster waits for its history first. Rejects with `StoreError` when the store can't be used, or when the peer address can't be bound.
    */
   static async open(machine: World, store: Store, options: NodeOptions): Promise<ClusterNode> {
-    const upgrade = await Upgrade.open(store, machine.log, options.protocolVersionMax);
-    const membership = await membershipOf(machine, store, options, upgrade);
-    const { partitionCount } = membership.ring();
-    const clock = new WallClock(machine.clock);
-    const world = { ...machine, clock };
-    const { hybridClock, hasMet } = await hybridClockOf(machine, clock, store, membership, options, upgrade);
-    // Alone there is nobody who could have deleted anything meanwhile.
-    const awayMaxMs = membership.members().length > 1 ? options.tombstoneGraceMs : Number.POSITIVE_INFINITY;
-    const counted = { ...world, clock: hybridClock };
-    const identity = await Identity.open(store, counted, partitionCount, awayMaxMs, (from, to) =>
-      hybridClock.spanMs(from, to),
-    );
-    identity.keepWithCounter(() => ({ wallMs: clock.nowMs(), leaps: hybridClock.leaps }));
-    hybridClock.onLeap(() => identity.markCounter(hybridClock.furthest));
-    const mayLack = identity.aside?.moving === true;
-    // What may have to be set aside has to be in rows of its own.
-    const memoryBytesMax = mayLack ? 0 : options.memoryBytesMax;
-    const [recovered] = await Promise.all([
-      recoverJournal(store, world.log, { partitionCount, memoryBytesMax }),
-      identity.saved(),
-    ]);
-    const keyspaces = new Keyspaces(options.keyspaces);
-    const forest = new MerkleForest(partitionCount, keyspaces);
-    await removeSavedTrees(store);
-    if (mayLack) await forgetReceived(store, world.log);
-    const kept = {
-      databases: await loadDatabases(store, world.log),
-      libraries: await loadTexts(store, 'libraries'),
-      users: await loadTexts(store, 'users'),
-      configuredUsers: await loadTexts(store, 'configured users'),
-      following: await loadTexts(store, 'following'),
-    };
-    const node = new ClusterNode(
-      hasMet,
-      world,
-      hybridClock,
-      store,
-      membership,
-      identity,
-      keyspaces,
-      forest,
-      recovered,
-      kept,
-      options,
-      upgrade,
-      mayLack ? new HeldBackStore(store) : undefined,
-    );
+    const node = new ClusterNode(await recall(machine, store, options), store, options);
     await node.replica.recallCounts();
     await node.settling.prepare();
     await node.transfer?.prepare();
     if (options.listen !== undefined) await node.#service.listen(options.listen);
     node.#leads.start();
-    upgrade.watch(node.peers);
+    node.#upgrade.watch(node.peers);
     node.peers.start();
     for (const task of node.#tasks) task.start();
     return node;
   }
 
-  private constructor(
-    private readonly hasMet: boolean,
-    world: World & { readonly clock: WallClock },
-    hybridClock: HybridClock,
-    store: Store,
-    membership: Membership,
-    identity: Identity,
-    keyspaces: Keyspaces,
-    forest: MerkleForest,
-    recovered: RecoveredRows,
-    kept: { readonly databases: KeptDatabases } & Readonly<
-      Record<'libraries' | 'users' | 'configuredUsers' | 'following', TextState>
-    >,
-    options: NodeOptions,
-    upgrade: Upgrade,
-    heldBack: HeldBackStore | undefined,
-  ) {
+  private constructor(recalled: Recalled, store: Store, options: NodeOptions) {
+    const { world, hybridClock, membership, identity, keyspaces, forest, recovered, kept, upgrade, heldBack } =
+      recalled;
+    this.#hasMet = recalled.hasMet;
     const { partitionCount } = membership.ring();
     const wire = {
       ...wireOf(
@@ -566,7 +497,7 @@ export class ClusterNode {
 
   /** Resolves when another node has told which users were changed while this one was away, if any can be reached. */
   async usersHeard(): Promise<void> {
-    if (this.hasMet) await this.users.firstHeard(FIRST_ANSWERS_MS);
+    if (this.#hasMet) await this.users.firstHeard(FIRST_ANSWERS_MS);
   }
 
   /** What one client connection talks to. */
@@ -671,55 +602,4 @@ export class ClusterNode {
     }
     return false;
   }
-}
-
-/** The time of counters, as others tell it; else as the last run left it. `hasMet`: others have told it. */
-async function hybridClockOf(
-  world: World,
-  wall: WallClock,
-  store: Store,
-  membership: Membership,
-  options: NodeOptions,
-  upgrade: Upgrade,
-): Promise<{ readonly hybridClock: HybridClock; readonly hasMet: boolean }> {
-  const { self } = membership;
-  const others = membership.nodes().filter(({ id }) => id !== self.id);
-  if (others.length > 0) wall.awaitOthers();
-  // Only to ask: the node itself will be another one.
-  const actor = makeActor(world.random.bytes(LIFE_BYTES), 0);
-  const wire = wireOf(
-    options,
-    membership.ring().partitionCount,
-    self.id,
-    () => actor,
-    () => upgrade.versionMin,
-  );
-  const [mark, told] = await Promise.all([recallCounters(store), firstTime(world, wire, others, wall)]);
-  const [first] = told;
-  const start = startAfter(mark, wall.nowMs());
-  const clock = new HybridClock(world.clock, first === undefined ? start : { ...start, atUs: first.us });
-  for (const { us, leaps } of told) clock.follow(us, leaps);
-  return { hybridClock: clock, hasMet: told.length > 0 };
-}
-
-/** Who is in the cluster when the node opens. */
-async function membershipOf(world: World, store: Store, options: NodeOptions, upgrade: Upgrade): Promise<Membership> {
-  const { membership } = options;
-  if (!('founders' in membership)) {
-    if (membership.members().length === 1) await refuseAlone(world.log, store, membership.ring().partitionCount);
-    return membership;
-  }
-  // Only to ask a seed: the node itself will be another one.
-  const actor = makeActor(world.random.bytes(LIFE_BYTES), 0);
-  const wire = wireOf(
-    options,
-    membership.partitionCount,
-    membership.self.id,
-    () => actor,
-    () => upgrade.versionMin,
-  );
-  return openMembership(world, store, membership, {
-    classes: options.keyspaces.map(({ n }) => n),
-    contact: contactBy(world, wire),
-  });
 }

@@ -1,4 +1,4 @@
-import { DEAD, EXPIRING, type Standing } from '../memory/record.js';
+import { DEAD, EXPIRING, type Liveness } from '../memory/record.js';
 import { DB_COUNT, elementsOf } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 
@@ -54,7 +54,7 @@ export class KeyCounts {
   }
 
   /** A key in this state existed at `begin`. */
-  found(partition: Partition, db: number, standing: Standing): void {
+  found(partition: Partition, db: number, standing: Liveness): void {
     this.#see(db);
     this.#counted.add(this.#at(partition, db), standing, 1);
   }
@@ -71,7 +71,7 @@ export class KeyCounts {
   }
 
   /** HOT PATH. A key in this state has appeared (1) or disappeared (-1). */
-  add(partition: Partition, db: number, standing: Standing, change: 1 | -1): void {
+  add(partition: Partition, db: number, standing: Liveness, change: 1 | -1): void {
     this.#see(db);
     const state = this.#states[partition];
     const at = this.#at(partition, db);
@@ -198,7 +198,7 @@ class Tallies {
     this.dead = new Int32Array(partitionCount * TALLIES);
   }
 
-  add(at: number, standing: Standing, change: 1 | -1): void {
+  add(at: number, standing: Liveness, change: 1 | -1): void {
     if (standing === DEAD) {
       this.dead[at] = (this.dead[at] ?? 0) + change;
       return;

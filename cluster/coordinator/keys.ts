@@ -47,7 +47,7 @@ export interface LongRead {
   readonly isShared: boolean;
 }
 
-export type RunTurn = (within: Keys, end: () => void) => void;
+export type RunWithin = (within: Keys, end: () => void) => void;
 
 /**
  * What commands ask of keys. A `Session` asks the cluster. A `View` has the keys of a transaction, answers at once, and
@@ -106,9 +106,9 @@ export interface Keys {
    * could not run, or why what it wrote may not have taken effect. `mayNeedMore`: it may use other keys too. Those of one client then run
    * one after the other. `portable`: it may run at another node.
    */
-  turn(
+  transact(
     wanted: readonly WantedKey[],
-    run: RunTurn,
+    run: RunWithin,
     done: (failure: Failure | undefined) => void,
     mayNeedMore?: boolean,
     portable?: Portable,

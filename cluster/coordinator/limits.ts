@@ -71,9 +71,9 @@ export const FRAME_BYTES_FULL = 64 * 1024;
 export const LEADS_GONE_MAX = 50;
 export const LEAD_GONE_MS = 40;
 /** With more keys an operation is no single step: others can come between. */
-export const TURN_KEYS_MAX = 10_000;
+export const TRANSACTION_KEYS_MAX = 10_000;
 /** How often a transaction begins anew because it needs more keys than it has named. */
-export const TURN_RUNS_MAX = 1_000;
+export const TRANSACTION_RUNS_MAX = 1_000;
 
 /** How many increments are done as one. If that fails, all of them fail. */
 export const INCREMENTS_SUMMED_MAX = 128;

@@ -28,7 +28,7 @@ export const EVENT_KIND = { found: 1, join: 2, leave: 3, forget: 4, gone: 5, rep
 export type EventKind = keyof typeof EVENT_KIND;
 
 /** The identity of an event. Events are ordered by counter, then by life. */
-export interface Dot {
+export interface EventId {
   /** µs since 1970, by a hybrid clock. 0 for the founders of the cluster. */
   readonly counter: number;
   /** 12 hex digits that identify the process which made the event. For a founder: the beginning of its id. */
@@ -42,7 +42,7 @@ export type EventContent =
   | { readonly kind: 'leave' | 'forget' | 'gone'; readonly node: NodeId };
 
 export interface MembershipEvent {
-  readonly dot: Dot;
+  readonly dot: EventId;
   /** The node that made the event. */
   readonly by: NodeId;
   /** Undefined if this code does not know the kind. */
@@ -64,27 +64,27 @@ const kindNames = new Map<number, EventKind>(
   Object.entries(EVENT_KIND).map(([name, number]) => [number, name as EventKind]),
 );
 
-export function compareDots(a: Dot, b: Dot): number {
+export function compareDots(a: EventId, b: EventId): number {
   if (a.counter !== b.counter) return a.counter - b.counter;
   return a.life < b.life ? -1 : a.life > b.life ? 1 : 0;
 }
 
 /** A dot as a key of maps. */
-export function dotText({ counter, life }: Dot): string {
+export function dotText({ counter, life }: EventId): string {
   return `${counter}.${life}`;
 }
 
-export function writeDot(bytes: Buffer, at: number, { life, counter }: Dot): void {
+export function writeDot(bytes: Buffer, at: number, { life, counter }: EventId): void {
   bytes.write(life, at, LIFE_BYTES, 'hex');
   writeU64(bytes, at + LIFE_BYTES, counter);
 }
 
-function readDot(bytes: Buffer, at: number): Dot {
+function readDot(bytes: Buffer, at: number): EventId {
   return { life: bytes.toString('hex', at, at + LIFE_BYTES), counter: readU64(bytes, at + LIFE_BYTES) };
 }
 
 /** Makes an event, its bytes included. */
-export function makeEvent(dot: Dot, by: NodeId, content: EventContent): MembershipEvent {
+export function makeEvent(dot: EventId, by: NodeId, content: EventContent): MembershipEvent {
   const head = Buffer.alloc(BODY_AT);
   head[0] = FORMAT;
   head[1] = EVENT_KIND[content.kind];

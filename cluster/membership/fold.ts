@@ -10,7 +10,7 @@ import { FOLD_STRIDE, RECENT_FOLDS } from './limits.js';
 import type { Member, MemberState } from './membership.js';
 
 /** The state of one node according to the events. */
-export interface Standing {
+export interface FoldedNode {
   readonly member: Member;
   readonly state: Exclude<MemberState, 'joining'>;
   /** It is a founder, and has been a member ever since. */
@@ -24,7 +24,7 @@ export interface Standing {
 
 /** The members and the holders of tokens after some number of events. */
 export interface Folded {
-  readonly standings: ReadonlyMap<NodeId, Standing>;
+  readonly standings: ReadonlyMap<NodeId, FoldedNode>;
   /** The holder of each partition's token. Empty while there is no member. */
   readonly owners: readonly NodeId[];
 }
@@ -69,7 +69,7 @@ export class Fold {
 
 class Step {
   readonly #partitionCount: number;
-  readonly #standings: Map<NodeId, Standing>;
+  readonly #standings: Map<NodeId, FoldedNode>;
   #owners: readonly NodeId[];
 
   constructor(partitionCount: number, start: Folded | undefined) {
@@ -139,7 +139,7 @@ class Step {
   }
 
   /** Ends the membership of a node, unless it is the only member. */
-  #change(id: NodeId, state: Standing['state'], voidSince?: number): void {
+  #change(id: NodeId, state: FoldedNode['state'], voidSince?: number): void {
     const standing = this.#standings.get(id);
     if (standing === undefined) return;
     const isMember = standing.state === 'member';

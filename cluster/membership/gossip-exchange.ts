@@ -3,7 +3,7 @@
  * `gossip-message.ts`.
  */
 import type { NodeId } from '../ring/ring.js';
-import { compareDots, type Dot, type MembershipEvent } from './event.js';
+import { compareDots, type EventId, type MembershipEvent } from './event.js';
 import { encodeGossip, type GossipMessage, type Introduction, type Marked, type Parcel } from './gossip-message.js';
 import { encodeHolding, markOf } from './holding.js';
 import type { Knowledge } from './knowledge.js';
@@ -108,12 +108,12 @@ export function giveOf(own: Side, kinship: Kinship, lists: GossipMessage & { ste
  */
 function apart(
   events: readonly MembershipEvent[],
-  dots: readonly Dot[],
-): { readonly lacking: MembershipEvent[]; readonly unknown: Dot[] } {
+  dots: readonly EventId[],
+): { readonly lacking: MembershipEvent[]; readonly unknown: EventId[] } {
   const isOrdered = dots.every((dot, at) => compareDots(dots[at - 1] ?? dot, dot) <= 0);
   const ordered = isOrdered ? dots : [...dots].sort(compareDots);
   const lacking: MembershipEvent[] = [];
-  const unknown: Dot[] = [];
+  const unknown: EventId[] = [];
   let at = 0;
   for (const dot of ordered) {
     let event = events[at];

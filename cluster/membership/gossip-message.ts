@@ -22,7 +22,7 @@
 
 import type { NodeId } from '../ring/ring.js';
 import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
-import { type Dot, ID_BYTES, LIFE_BYTES } from './event.js';
+import { type EventId, ID_BYTES, LIFE_BYTES } from './event.js';
 import { DIGEST_BYTES, FOUNDERS_ID_BYTES } from './history.js';
 import { FOLDER_BYTES, type HoldingMark } from './holding.js';
 
@@ -50,9 +50,9 @@ export type GossipMessage =
       readonly holdings: Buffer;
     })
   | { readonly step: 'same' }
-  | (Introduction & { readonly step: 'lists'; readonly dots: readonly Dot[]; readonly marks: readonly Marked[] })
+  | (Introduction & { readonly step: 'lists'; readonly dots: readonly EventId[]; readonly marks: readonly Marked[] })
   | (Introduction &
-      Parcel & { readonly step: 'give'; readonly dots: readonly Dot[]; readonly nodes: readonly NodeId[] })
+      Parcel & { readonly step: 'give'; readonly dots: readonly EventId[]; readonly nodes: readonly NodeId[] })
   | (Parcel & { readonly step: 'parcel' })
   | { readonly step: 'refused'; readonly text: string };
 
@@ -145,13 +145,13 @@ function readIntroduction(fields: FieldReader): Introduction {
   return { isFresh: (fields.u8() & FLAG_FRESH) !== 0, founders: fields.raw(FOUNDERS_ID_BYTES) };
 }
 
-function writeDots(fields: FieldWriter, dots: readonly Dot[]): FieldWriter {
+function writeDots(fields: FieldWriter, dots: readonly EventId[]): FieldWriter {
   fields.u32(dots.length);
   for (const { life, counter } of dots) fields.hex(life, LIFE_BYTES).u64(counter);
   return fields;
 }
 
-function readDots(fields: FieldReader): Dot[] {
+function readDots(fields: FieldReader): EventId[] {
   return readMany(fields, () => ({ life: fields.hex(LIFE_BYTES), counter: fields.u64() }));
 }
 

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { NodeId } from '../ring/ring.js';
-import { compareDots, DOT_BYTES, type Dot, dotText, type MembershipEvent, writeDot } from './event.js';
+import { compareDots, DOT_BYTES, dotText, type EventId, type MembershipEvent, writeDot } from './event.js';
 import { EVENTS_MAX } from './limits.js';
 import type { Member } from './membership.js';
 
@@ -37,7 +37,7 @@ export class History {
     return this.#events.length >= EVENTS_MAX;
   }
 
-  get(dot: Dot): MembershipEvent | undefined {
+  get(dot: EventId): MembershipEvent | undefined {
     return this.#byDot.get(dotText(dot));
   }
 
@@ -59,7 +59,7 @@ export class History {
     return this.#digest;
   }
 
-  #placeOf(dot: Dot): number {
+  #placeOf(dot: EventId): number {
     let low = 0;
     let high = this.#events.length;
     while (low < high) {
@@ -98,7 +98,7 @@ export function foundersIdOf(events: readonly MembershipEvent[]): Buffer {
 }
 
 /** The dot of a founder's event. Every node makes the same one. */
-export function foundingDot(id: NodeId): Dot {
+export function foundingDot(id: NodeId): EventId {
   return { counter: 0, life: id.slice(0, 12) };
 }
 
@@ -106,7 +106,7 @@ export function xorInto(sum: Buffer, term: Buffer): void {
   for (let at = 0; at < sum.length; at++) sum[at] = (sum[at] ?? 0) ^ (term[at] ?? 0);
 }
 
-function hashOfDot(dot: Dot): Buffer {
+function hashOfDot(dot: EventId): Buffer {
   const bytes = Buffer.alloc(DOT_BYTES);
   writeDot(bytes, 0, dot);
   return createHash('sha1').update(bytes).digest().subarray(0, DIGEST_BYTES);

@@ -3,7 +3,7 @@ import { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import { copyShort } from '../version/words.js';
 import { COPIED_SHORT_MAX, ENTRY_OVERHEAD_BYTES } from './limits.js';
-import { DEAD, type Standing } from './record.js';
+import { DEAD, type Liveness } from './record.js';
 import type { RecordMemory } from './record-memory.js';
 import type { ObservedKey } from './record-observer.js';
 import { BUFFER, type Durability, FSYNC } from './waiters.js';
@@ -139,12 +139,12 @@ export class Entry implements ObservedKey {
     copyBytes(source, start, target, at, bytes);
   }
 
-  get standing(): Standing {
-    return (this.row[this.from + FLAGS] & STANDING) as Standing;
+  get standing(): Liveness {
+    return (this.row[this.from + FLAGS] & STANDING) as Liveness;
   }
 
   /** Belongs to an earlier record. */
-  set standing(standing: Standing) {
+  set standing(standing: Liveness) {
     this.row[this.from + FLAGS] = (this.row[this.from + FLAGS] & ~(STANDING | WAS_DEAD)) | standing;
   }
 

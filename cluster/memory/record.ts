@@ -62,12 +62,12 @@ export function renewNote(record: Buffer, actor: Buffer): void {
  * The state of a key for counting: deleted, live, or live with an expiry. Reads and the reaper check whether it has
  * expired.
  */
-export type Standing = typeof DEAD | typeof LIVE | typeof EXPIRING;
+export type Liveness = typeof DEAD | typeof LIVE | typeof EXPIRING;
 export const DEAD = 0;
 export const LIVE = 1;
 export const EXPIRING = 2;
 
-export function standingOf(record: Buffer): Standing {
+export function standingOf(record: Buffer): Liveness {
   const at = newestLiveSibling(record, 0);
   if (at < 0) return DEAD;
   return siblingExpiryMs(record, at) === 0 ? LIVE : EXPIRING;

@@ -4,11 +4,11 @@ import type { ScanPage, ScanRow } from './page.js';
 /** What one node said. `standing` tells as what it counts for the keyspace of a key. */
 export interface HeardPage {
   readonly page: ScanPage;
-  readonly standing: (key: string) => Standing;
+  readonly standing: (key: string) => HolderRole;
 }
 
 /** A fallback may hold what the primaries have forgotten for good, so that it is not believed alone; others do not count. */
-export type Standing = 'primary' | 'fallback' | 'none';
+export type HolderRole = 'primary' | 'fallback' | 'none';
 
 /** `isCertain` false: the replicas differ; a read has to tell whether the key is there. */
 export interface MergedKey {
@@ -61,7 +61,7 @@ function primariesFor(key: string, heard: readonly HeardPage[]): number {
   return heard.filter(({ standing }) => standing(key) === 'primary').length;
 }
 
-function count(tallies: Map<string, Tally>, row: ScanRow, standing: Standing): void {
+function count(tallies: Map<string, Tally>, row: ScanRow, standing: HolderRole): void {
   if (standing === 'none') return;
   const known = tallies.get(row.key);
   const tally = known ?? { hash: row.hash, live: false, livePrimaries: 0 };

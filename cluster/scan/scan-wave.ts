@@ -9,7 +9,7 @@ import { isReachable, type Target } from '../coordinator/target.js';
 import type { Failure } from '../failure.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { type Electorate, electorateOf, type VoterClass, voterClassOf } from './electorate.js';
-import { type HeardPage, type MergedPage, mergePages, type Standing } from './merge-pages.js';
+import { type HeardPage, type HolderRole, type MergedPage, mergePages } from './merge-pages.js';
 import { decodeScanAnswer, encodeScanQuestion, type ScanPage, type ScanQuestion } from './page.js';
 import type { ScanPlace } from './place.js';
 import type { ScanAnswers } from './scan-answers.js';
@@ -168,7 +168,7 @@ function votes({ primaries, fallbacks }: Electorate, answered: { has(target: Tar
   return count(primaries) + count(fallbacks);
 }
 
-function standingOf({ primaries, fallbacks }: Electorate, target: Target): Standing {
+function standingOf({ primaries, fallbacks }: Electorate, target: Target): HolderRole {
   if (primaries.includes(target)) return 'primary';
   return fallbacks.includes(target) ? 'fallback' : 'none';
 }

@@ -8,7 +8,7 @@ const SYNCED = Buffer.from([1]);
 type Done = (error: StoreError | undefined) => void;
 
 /** Waits for all parts of a batch. Calls `done` once, with the first failure if there is one. */
-export class Outcome {
+export class BatchEnd {
   readonly #done: Done;
   #missing = 0;
   #error: StoreError | undefined;
@@ -52,7 +52,7 @@ export class InnerPart {
   }
 
   /** Syncs everything that it got, if something is not synced yet. */
-  sync(outcome: Outcome): void {
+  sync(outcome: BatchEnd): void {
     // An empty batch would not reach the disk.
     if (this.#synced < this.#writes) this.write([{ key: SYNCED_KEY, value: SYNCED }], true, outcome.part());
   }

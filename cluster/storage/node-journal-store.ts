@@ -8,7 +8,7 @@
 import { join } from 'node:path';
 import type { Log } from '../ports/log.js';
 import type { Room, Store, StoreError, StoreRow, StoreScan, StoreWrite } from '../ports/store.js';
-import { InnerPart, Outcome } from './batch-parts.js';
+import { BatchEnd, InnerPart } from './batch-parts.js';
 import { markBytes, readMark } from './file-mark.js';
 import { isJournalRowKey, journalRowKey, journalRowNumber, LOSS_ROW, STORAGE_KIND, storageKey } from './layout.js';
 import { type FilesAhead, JournalFiles, readJournalAhead } from './node-journal-files.js';
@@ -97,7 +97,7 @@ class JournaledStore implements Store {
     const others: StoreWrite[] = [];
     const oldDeletions: StoreWrite[] = [];
     let deletedTo = 0;
-    const outcome = new Outcome((error) => {
+    const outcome = new BatchEnd((error) => {
       if (error !== undefined || deletedTo === 0) done(error);
       else this.#forget(deletedTo, oldDeletions, sync, done);
     });
@@ -139,7 +139,7 @@ class JournaledStore implements Store {
         done(error);
       });
     };
-    const synced = new Outcome((fault) => {
+    const synced = new BatchEnd((fault) => {
       // Not earlier: to a start that finds only this mark `inner` seems to have lost something.
       if (fault === undefined && mark !== undefined) this.#noted.write(mark, write);
       else write(fault);

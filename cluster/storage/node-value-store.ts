@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import type { Log } from '../ports/log.js';
 import { type Room, type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../ports/store.js';
 import type { Timers } from '../ports/timers.js';
-import { InnerPart, Outcome } from './batch-parts.js';
+import { BatchEnd, InnerPart } from './batch-parts.js';
 import { MergedRows } from './fresh-rows.js';
 import { STORAGE_KIND } from './layout.js';
 import { ValueFiles } from './node-value-files.js';
@@ -113,7 +113,7 @@ export class ValueStore implements Store {
     } else if (!sync || fresh.isEmpty) this.#innerPart.write(writes, sync, done);
     else {
       // A synced batch also syncs everything before it.
-      const outcome = new Outcome(done);
+      const outcome = new BatchEnd(done);
       this.#values.sync(outcome.part());
       this.#innerPart.write(writes, sync, outcome.part());
     }

@@ -13,7 +13,7 @@
 import type { Log } from '../ports/log.js';
 import type { Store, StoreError, StoreWrite } from '../ports/store.js';
 import type { Timer, Timers } from '../ports/timers.js';
-import { type InnerPart, Outcome } from './batch-parts.js';
+import { BatchEnd, type InnerPart } from './batch-parts.js';
 import { hasChecksum } from './checksummed-store.js';
 import { type FileMark, markBytes, readMark } from './file-mark.js';
 import { type FreshRow, FreshRows, type Stored, writeOf } from './fresh-rows.js';
@@ -110,7 +110,7 @@ export class ValueLog {
       queueMicrotask(() => done(fault));
       return;
     }
-    const outcome = new Outcome(done);
+    const outcome = new BatchEnd(done);
     const written = outcome.part();
     const { offsets, begin, end } = this.#files.append(writes, sync || isTooMuch, (error, file, from) => {
       // Also where it could not be synced: the next start would find it, and take it for later than what was written past the files.

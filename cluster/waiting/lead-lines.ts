@@ -9,7 +9,7 @@ import type { NodeId } from '../ring/ring.js';
 import type { CollectionType } from '../version/collection.js';
 import { FORGET_MS, TELL_AGAIN_MS } from './limits.js';
 import { type Line, type Outcome, type Waiter, WaitingLine } from './line.js';
-import type { Place } from './message.js';
+import type { WaiterAtKey } from './message.js';
 import { Readers } from './readers.js';
 
 export interface LeadParts {
@@ -46,7 +46,7 @@ export class LeadLines {
     this.#parts = parts;
   }
 
-  enter(node: NodeId, places: readonly Place[]): void {
+  enter(node: NodeId, places: readonly WaiterAtKey[]): void {
     if (this.#keys.size === 0 && places.length > 0) this.#begin();
     const nowUs = this.#parts.clock.monotonicUs();
     for (const place of places) {
@@ -63,7 +63,7 @@ export class LeadLines {
     }
   }
 
-  leave(node: NodeId, places: readonly Place[]): void {
+  leave(node: NodeId, places: readonly WaiterAtKey[]): void {
     for (const place of places) {
       const lines = this.#keys.get(place.address.name);
       lines?.byKind.get(kindOf(place))?.leave(node, place.id);
@@ -139,10 +139,10 @@ export class LeadLines {
 }
 
 /** Those of one kind stand in one line. */
-function kindOf({ type, group }: Place): string {
+function kindOf({ type, group }: WaiterAtKey): string {
   return group === undefined ? type : `${type} ${group}`;
 }
 
-function newLine({ type, group }: Place): Line {
+function newLine({ type, group }: WaiterAtKey): Line {
   return type === 'stream' && group === undefined ? new Readers() : new WaitingLine(group !== undefined);
 }

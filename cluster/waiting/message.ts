@@ -19,7 +19,7 @@ const CODES = { enter: 1, leave: 2, call: 3 } as const;
 const OUTCOMES: readonly Outcome[] = ['served', 'nothing', 'gone'];
 
 /** Somebody, and a key for which it waits. */
-export interface Place {
+export interface WaiterAtKey {
   readonly id: number;
   readonly type: CollectionType;
   /** For a stream: the group of consumers to which it belongs, as a binary string. Undefined: it only reads. */
@@ -28,7 +28,7 @@ export interface Place {
 }
 
 export type WaitingMessage =
-  | { readonly kind: 'enter' | 'leave'; readonly places: readonly Place[] }
+  | { readonly kind: 'enter' | 'leave'; readonly places: readonly WaiterAtKey[] }
   | { readonly kind: 'call'; readonly id: number; readonly key?: string };
 
 export function encodeMessage(message: WaitingMessage): Buffer {
@@ -54,7 +54,7 @@ export function decodeMessage(body: Buffer, partitionCount: number): WaitingMess
     return reader.isAtEnd() ? { kind: 'call', id } : { kind: 'call', id, key: reader.text() };
   }
   if (code !== CODES.enter && code !== CODES.leave) throw new MalformedFields(`a message ${code} is not known`);
-  const places: Place[] = [];
+  const places: WaiterAtKey[] = [];
   for (let left = reader.u32(); left > 0; left--) {
     const [id, type, db] = [reader.u64(), TYPES[reader.u8()], reader.u8()];
     if (type === undefined || db >= DB_COUNT) throw new MalformedFields('a type or a database does not exist');

@@ -22,7 +22,7 @@ import {
   decodeOutcome,
   encodeMessage,
   encodeOutcome,
-  type Place,
+  type WaiterAtKey,
   type WaitingMessage,
 } from './message.js';
 
@@ -191,7 +191,7 @@ export class Waiting {
 
   /** Tells the lead of each key who waits for it, or does not any more. Returns the answers. */
   #tell(kind: 'enter' | 'leave', waiters: Iterable<OwnWaiter>): Promise<unknown>[] {
-    const byLead = new Map<Peer | undefined, Place[]>();
+    const byLead = new Map<Peer | undefined, WaiterAtKey[]>();
     for (const own of waiters) {
       const { id, type, group } = own;
       if (kind === 'enter') own.places = own.addresses();
@@ -223,7 +223,7 @@ export class Waiting {
   }
 }
 
-function* inMessages(places: readonly Place[]): Generator<readonly Place[], void> {
+function* inMessages(places: readonly WaiterAtKey[]): Generator<readonly WaiterAtKey[], void> {
   let from = 0;
   let bytes = 0;
   for (const [index, { address }] of places.entries()) {

@@ -82,7 +82,7 @@ async function simulateFast(load: SimulatedLoad): Promise<SimulatedOutcome> {
       small.ask<boolean>(
         machine,
         (session, answer) =>
-          session.turn(
+          session.transact(
             wanted.map((address) => ({ address, reads: false })),
             (within, end) => write(within, wanted, end),
             (failure) => answer(failure === undefined),

@@ -60,7 +60,7 @@ export function attemptInTurn(
     return;
   }
   let result: Attempted;
-  session.turn(
+  session.transact(
     addresses.map((address) => ({ address, reads: true })),
     (within, end) => {
       const undo = within.savepoint();

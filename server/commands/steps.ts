@@ -54,7 +54,7 @@ export function inOneStep<T extends string | number | boolean>(
     // Within a script all has to be answered at once.
     runSteps(steps(within), ended, connection.asksCluster ? { clock: server.clock, goesOn } : undefined);
   };
-  connection.session.turn(wanted, run, (failure) => {
+  connection.session.transact(wanted, run, (failure) => {
     const failed = failure ?? (typeof result === 'object' ? result : undefined);
     if (refusesFailure(server, slot, failed) || result === undefined || typeof result === 'object') return;
     const error = answer(result);

@@ -9,7 +9,7 @@ import type {
   LongRead,
   ModifyDone,
   PutsDone,
-  RunTurn,
+  RunWithin,
   WriteDone,
 } from '../../cluster/coordinator/keys.js';
 import type { WantedKey } from '../../cluster/coordinator/transaction/taken.js';
@@ -175,15 +175,15 @@ export class WatchedKeys implements Keys {
   }
 
   /** All that is done in a turn is one step. It may run again, with more keys. */
-  turn(
+  transact(
     wanted: readonly WantedKey[],
-    run: RunTurn,
+    run: RunWithin,
     done: (failure: Failure | undefined) => void,
     mayNeedMore?: boolean,
   ): void {
     const step = this.#begin();
     const before = step.deeds.length;
-    this.#keys.turn(
+    this.#keys.transact(
       wanted,
       (within, end) => {
         step.deeds.length = before;

@@ -144,7 +144,7 @@ function run(
   }
   const wanted = commands.map(([, key = '']) => ({ address: session.addressOf(DB, Buffer.from(key)), reads: true }));
   let failed: Failure | undefined;
-  session.turn(
+  session.transact(
     wanted,
     (within, end) =>
       runAll(within, (failure) => {

@@ -32,7 +32,7 @@ test('what a transaction writes on keys of several leads reaches each replica in
     written,
   }));
   let ended: Failure | 'done' | undefined;
-  session.turn(
+  session.transact(
     rows.map(({ address }) => ({ address, reads: false })),
     (within, end) => within.putTogether(rows, end),
     (failure) => {

@@ -96,7 +96,7 @@ async function run(seed: number, durability: 'buffer' | 'log' | 'fsync', breaks 
       return;
     }
     const wanted = rows.map(({ address }) => ({ address, reads: false }));
-    session.turn(
+    session.transact(
       wanted,
       (within, end) => within.putTogether(rows, end),
       () => undefined,

@@ -146,7 +146,7 @@ export class LeadClients {
     if (seen.includes(undefined)) return;
     let isMoved = false;
     const answer = await this.#ask(machine, (session, end) =>
-      turn(session, pair, end, async (within) => {
+      transact(session, pair, end, async (within) => {
         const now = await Promise.all(pair.map((key) => shownIn(within, key)));
         isMoved = now.every((value, each) => value === seen[each]);
         if (!isMoved) return;
@@ -163,7 +163,7 @@ export class LeadClients {
     const startUs = this.#nowUs;
     let values: readonly (string | undefined)[] = [];
     const answer = await this.#ask(machine, (session, end) =>
-      turn(session, ACCOUNTS, end, async (within) => {
+      transact(session, ACCOUNTS, end, async (within) => {
         values = await Promise.all(ACCOUNTS.map((key) => shownIn(within, key)));
       }),
     );
@@ -193,7 +193,7 @@ export class LeadClients {
 
   async #release(machine: Machine, key: string, value: string): Promise<Outcome> {
     const answer = await this.#ask(machine, (session, end) =>
-      turn(session, [key], end, async (within) => {
+      transact(session, [key], end, async (within) => {
         if ((await shownIn(within, key)) !== value) return;
         runCommand(within, ['del', key], () => undefined);
       }),
@@ -276,14 +276,14 @@ async function settle({ cluster, scheduler }: SmallCluster): Promise<string[]> {
 }
 
 /** What runs as one step. It may run more than once, and only the last run counts. */
-function turn(
+function transact(
   session: Session,
   keys: readonly string[],
   end: (answer: Answer) => void,
   run: (within: Keys) => Promise<void>,
 ): void {
   const wanted = keys.map((key) => ({ address: session.addressOf(DB, Buffer.from(key)), reads: true }));
-  session.turn(
+  session.transact(
     wanted,
     (within, ended) => void run(within).then(ended),
     (failure) => end({ failure }),

@@ -41,7 +41,7 @@ async function begin() {
     const done = (failure: { code: string } | undefined): void => {
       asked.answer ??= failure?.code ?? 'done';
     };
-    client.node?.openSession().turn(wanted, run, done, false, { request: () => Buffer.of(DB), answered });
+    client.node?.openSession().transact(wanted, run, done, false, { request: () => Buffer.of(DB), answered });
     return asked;
   };
   const ended = async (asked: { answer?: string }): Promise<string | undefined> => {

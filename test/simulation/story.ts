@@ -220,7 +220,7 @@ export class Story {
   transact(machine: Machine, keys: readonly string[], run: (within: Keys) => Promise<void>): Asked<string> {
     return this.#ask(machine, (session, answer) => {
       const wanted = keys.map((key) => ({ address: session.addressOf(DB, Buffer.from(key)), reads: true }));
-      session.turn(wanted, (within, end) => void run(within).then(end), answered(answer));
+      session.transact(wanted, (within, end) => void run(within).then(end), answered(answer));
     });
   }
 

@@ -177,7 +177,7 @@ export async function simulateTransfers(asked: TransfersOptions): Promise<Transf
       (session, answer) => {
         const { wanted, run } = operationOf(attempt);
         const portable = arePortable ? { request: () => Buffer.from(plan.name), answered: isDone } : undefined;
-        session.turn(wanted, run, (failure) => answer(failure ?? 'none'), namesOneKey, portable);
+        session.transact(wanted, run, (failure) => answer(failure ?? 'none'), namesOneKey, portable);
       },
       ended,
     );

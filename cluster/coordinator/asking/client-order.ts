@@ -4,7 +4,7 @@
  */
 import type { Address } from '../../ring/address.js';
 import { KeyOrder } from '../key-order.js';
-import type { Place } from '../transaction/joint-operation.js';
+import type { PlaceInLine } from '../transaction/joint-operation.js';
 import type { WantedKey } from '../transaction/taken.js';
 
 /** A get that asks other nodes, in the list of those of its client. */
@@ -21,7 +21,7 @@ const ANY_KEY = '\0any';
 /** The transactions of this client that have a key, or are to have it. */
 interface ItsTransactions {
   /** Of the last one. */
-  place: Place;
+  place: PlaceInLine;
   count: number;
 }
 
@@ -156,8 +156,8 @@ export class ClientOrder<Last> {
    * Where a transaction on these keys has to stand, so that it comes after all that this client has asked of them. 'anywhere': nothing is under
    * way. Undefined: it has to wait for what is. `all`: see `heldKeys`.
    */
-  placeAfter(all: readonly string[]): Place | 'anywhere' | undefined {
-    let last: Place | undefined;
+  placeAfter(all: readonly string[]): PlaceInLine | 'anywhere' | undefined {
+    let last: PlaceInLine | undefined;
     for (const held of all) {
       if (this.#isFree(held)) continue;
       const place = this.#turns.get(held)?.place;
@@ -169,7 +169,7 @@ export class ClientOrder<Last> {
   }
 
   /** A transaction stands at `place`. Its keys are held until it has ended. */
-  turnBegins(all: readonly string[], place: Place): void {
+  turnBegins(all: readonly string[], place: PlaceInLine): void {
     for (const held of all) {
       const turns = this.#turns.get(held);
       if (turns === undefined) {

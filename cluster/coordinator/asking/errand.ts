@@ -34,9 +34,9 @@ import { HOPELESS_MS, LEAD_LOOK_MS, LEAD_MS_MAX } from '../leading/limits.js';
 import { RUNS_MAX } from '../limits.js';
 import { isNothingDone, lacksRoom, mayHaveWritten, moreTelling } from '../outcome.js';
 import { countReachable, isReachable } from '../target.js';
+import { changeAsTransaction } from './as-transaction.js';
 import { mayBeginForMs } from './forward-stamp.js';
 import { bareReply, changeBytes, decodeReply, type ForwardedReply, isKnownTo, type Modification } from './forwarded.js';
-import { changeInTurn } from './in-turn.js';
 import { sendAhead } from './send-ahead.js';
 
 const OLDER: Failure = { code: 'Refused', reason: 'the node that coordinates this key runs an older version' };
@@ -277,7 +277,7 @@ export abstract class Errand implements Modification, ReplyHandler {
     if (isHere) this.#failure ??= failure;
     this.#hasRunInTurn = true;
     this.#count();
-    changeInTurn(this.road.node, this.road.newKeys(), this, (reply) => this.answered(reply, false));
+    changeAsTransaction(this.road.node, this.road.newKeys(), this, (reply) => this.answered(reply, false));
   }
 
   #nobody(): Failure {

@@ -23,9 +23,9 @@ import { GetsTogether } from '../copies/get-together.js';
 import { putAlone } from '../copies/put-alone.js';
 import type { Policy, RowPut, SpreadDone } from '../copies/row-put.js';
 import { spread, spreadApart, spreadKnown } from '../copies/spread.js';
-import type { ClientPut, Keys, LongRead, ModifyDone, PutsDone, RunTurn, WriteDone } from '../keys.js';
+import type { ClientPut, Keys, LongRead, ModifyDone, PutsDone, RunWithin, WriteDone } from '../keys.js';
 import { SharedOutcome } from '../outcome.js';
-import type { JointOperation, Place, Portable, Ran } from '../transaction/joint-operation.js';
+import type { JointOperation, PlaceInLine, Portable, Ran } from '../transaction/joint-operation.js';
 import { eachOnce, type WantedKey } from '../transaction/taken.js';
 import { View } from '../transaction/view.js';
 import { ClientChanges } from './client-changes.js';
@@ -271,9 +271,9 @@ export class Session implements Keys {
   }
 
   /** The keys of a turn stand behind earlier operations of this session, and hold back its later ones. */
-  turn(
+  transact(
     wanted: readonly WantedKey[],
-    run: RunTurn,
+    run: RunWithin,
     done: (failure: Failure | undefined) => void,
     mayNeedMore = false,
     portable?: Portable,
@@ -307,7 +307,7 @@ export class Session implements Keys {
         order.turnEnded(held);
       },
     };
-    const begin = (after: Place | undefined): void =>
+    const begin = (after: PlaceInLine | undefined): void =>
       order.turnBegins(held, this.#node.transactions.run(operation, after));
     const unknown = keys.filter(({ address }) => this.#mayWaitUnsent(address));
     const place = unknown.length > 0 ? undefined : order.placeAfter(held);

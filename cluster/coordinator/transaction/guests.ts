@@ -4,7 +4,7 @@ import type { Timer } from '../../ports/timers.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { AnswerQuery } from '../../wire/queries.js';
 import type { Coordination } from '../coordination.js';
-import type { Keys, RunTurn } from '../keys.js';
+import type { Keys, RunWithin } from '../keys.js';
 import { DECLINED_MS, GUESTS_LEAVE_MS, GUESTS_WAIT_MS_MAX, SENT_KEPT_MS } from './limits.js';
 import { readable } from './message.js';
 import { decodeSent, encodeSentAnswers, type SentQuestion } from './sent-message.js';
@@ -20,7 +20,7 @@ const LOOK_MS = 10;
 /** An operation of another node, ready to run here. */
 export interface Guest {
   readonly wanted: readonly WantedKey[];
-  readonly run: RunTurn;
+  readonly run: RunWithin;
   /** It has ended. Returns the bytes for `Portable.answered`. */
   readonly answer: (failure: Failure | undefined) => Buffer;
 }
@@ -122,12 +122,12 @@ export class Guests {
       ({ wanted, run, answer }) =>
         new Promise((resolve) => {
           let isLate = false;
-          const runInTime: RunTurn = (within, end) => {
+          const runInTime: RunWithin = (within, end) => {
             isLate = clock.monotonicUs() > visit.untilUs;
             if (isLate) end();
             else run(within, end);
           };
-          session.turn(wanted, runInTime, (failure) => resolve(answer(isLate ? GIVEN_UP : failure)), true);
+          session.transact(wanted, runInTime, (failure) => resolve(answer(isLate ? GIVEN_UP : failure)), true);
         }),
     );
   }

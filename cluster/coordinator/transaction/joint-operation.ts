@@ -4,7 +4,7 @@ import type { TakenKey, WantedKey } from './taken.js';
 import type { ViewedKeys } from './viewed-keys.js';
 
 /** Where an operation stands: behind all at earlier places in the same line. */
-export interface Place {
+export interface PlaceInLine {
   readonly line: object;
   readonly at: number;
 }
@@ -50,7 +50,7 @@ export interface JointOperation {
 /** Runs operations, each as one step. */
 export interface RunsOperations {
   /** `after`: where an operation of the same client with some of the keys stands that has not ended. */
-  run(operation: JointOperation, after: Place | undefined): Place;
+  run(operation: JointOperation, after: PlaceInLine | undefined): PlaceInLine;
   /** A lead has given this key to a transaction of this node. */
   wasGiven(key: TakenKey): void;
 }

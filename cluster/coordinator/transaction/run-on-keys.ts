@@ -5,7 +5,7 @@
 import type { Failure } from '../../failure.js';
 import type { Address } from '../../ring/address.js';
 import type { Coordination } from '../coordination.js';
-import { TURN_KEYS_MAX, TURN_RUNS_MAX } from '../limits.js';
+import { TRANSACTION_KEYS_MAX, TRANSACTION_RUNS_MAX } from '../limits.js';
 import type { JointOperation, Lacked } from './joint-operation.js';
 import { TOGETHER_MS_MAX, WRONG_ASSUMPTIONS_MAX } from './limits.js';
 import { eachOnce, type WantedKey } from './taken.js';
@@ -91,7 +91,8 @@ async function settle(
 ): Promise<{ readonly at: number; readonly goesOn: boolean } | undefined> {
   const untaken = runs.map(({ missing }) => missing.filter((address) => keys.get(address) === undefined).map(toRead));
   const more = eachOnce(untaken.flat());
-  const areTaken = more.length === 0 || (keys.size + more.length <= TURN_KEYS_MAX && (await transaction.add(more)));
+  const areTaken =
+    more.length === 0 || (keys.size + more.length <= TRANSACTION_KEYS_MAX && (await transaction.add(more)));
   keys.forgetAssumed();
   const first = runs.findIndex(({ missing, isStuck }) => isStuck || !missing.every(keys.wasAssumed));
   if (first < 0) return undefined;
@@ -99,7 +100,7 @@ async function settle(
   undo();
   const one = open[at];
   one.keys = [...one.keys, ...untaken[first]];
-  if (++one.lacks >= TURN_RUNS_MAX || !areTaken) return { at, goesOn: false };
+  if (++one.lacks >= TRANSACTION_RUNS_MAX || !areTaken) return { at, goesOn: false };
   // A run ends at the first collection that is closed. Who has met one is not to run again for each of a hundred.
   one.unopened = await keys.lendNow(one.lacks > 1 ? one.keys.map(({ address }) => address) : missing);
   return { at, goesOn: one.unopened === undefined };

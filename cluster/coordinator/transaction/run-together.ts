@@ -1,7 +1,7 @@
 /** Runs operations on several keys: each as one step, one after the other, in one transaction. */
 import type { Failure } from '../../failure.js';
 import type { Coordination } from '../coordination.js';
-import { LEAD_GONE_MS, LEADS_GONE_MAX, TURN_KEYS_MAX, TURN_RUNS_MAX } from '../limits.js';
+import { LEAD_GONE_MS, LEADS_GONE_MAX, TRANSACTION_KEYS_MAX, TRANSACTION_RUNS_MAX } from '../limits.js';
 import { beforeWriting } from '../outcome.js';
 import { byKeys, inLines, type JointOperation } from './joint-operation.js';
 import { type Open, runOnKeys } from './run-on-keys.js';
@@ -11,7 +11,7 @@ import type { ViewedKeys } from './viewed-keys.js';
 
 const TOO_MANY_KEYS: Failure = {
   code: 'Refused',
-  reason: `it has needed keys that it does not name ${TURN_RUNS_MAX} times, one after the other`,
+  reason: `it has needed keys that it does not name ${TRANSACTION_RUNS_MAX} times, one after the other`,
 };
 
 /** Resolves when all have ended. Never rejects. */
@@ -42,7 +42,7 @@ async function runSome(node: Coordination, open: readonly Open[]): Promise<reado
     return [];
   }
   const wanted = eachOnce(open.flatMap(({ keys }) => keys));
-  const transaction = wanted.length > TURN_KEYS_MAX ? undefined : Transaction.on(node, wanted);
+  const transaction = wanted.length > TRANSACTION_KEYS_MAX ? undefined : Transaction.on(node, wanted);
   if (transaction === undefined && open.length === 1) {
     // So many would hold up everybody. Or nodes of the first release are in the cluster: they know no such turn.
     for (const { operation } of open) {
@@ -83,7 +83,7 @@ async function runOnTaken(
     transaction.letGo();
     const [first, ...others] = open;
     if (first?.unopened !== undefined) return [...(await fail(node, [first], first.unopened)), ...others];
-    if (first === undefined || first.lacks < TURN_RUNS_MAX) return open;
+    if (first === undefined || first.lacks < TRANSACTION_RUNS_MAX) return open;
     end(node, [first], TOO_MANY_KEYS);
     return others;
   }

@@ -4,12 +4,12 @@
  * together too. So many clients pay for the messages between the nodes together, also where all of them work on one queue.
  */
 import type { Coordination } from '../coordination.js';
-import type { JointOperation, Place, RunsOperations } from './joint-operation.js';
+import type { JointOperation, PlaceInLine, RunsOperations } from './joint-operation.js';
 import { TOGETHER_MAX } from './limits.js';
 import { Sending } from './sending.js';
 import type { TakenKey } from './taken.js';
 
-class SharedTransaction implements Place {
+class SharedTransaction implements PlaceInLine {
   readonly operations: JointOperation[] = [];
   readonly line: object;
   readonly at: number;
@@ -46,7 +46,7 @@ export class Transactions implements RunsOperations {
     this.#sending.wasGiven(key);
   }
 
-  run(operation: JointOperation, after: Place | undefined): Place {
+  run(operation: JointOperation, after: PlaceInLine | undefined): PlaceInLine {
     const anywhere = (): SharedTransaction => this.#before(operation) ?? this.#comingNow();
     let shared = after instanceof SharedTransaction ? after : anywhere();
     while (!shared.takesMore) {

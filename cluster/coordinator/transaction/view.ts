@@ -20,7 +20,7 @@ import type { Applying } from '../changes/held.js';
 import { incrementQuickly } from '../changes/increment.js';
 import type { Coordination } from '../coordination.js';
 import type { ReadDone } from '../copies/get.js';
-import type { ClientPut, Keys, ModifyDone, PutsDone, RunTurn, WriteDone } from '../keys.js';
+import type { ClientPut, Keys, ModifyDone, PutsDone, RunWithin, WriteDone } from '../keys.js';
 import type { LentKey } from '../leading/runs-turns.js';
 import { isReachable } from '../target.js';
 import type { WantedKey } from './taken.js';
@@ -177,7 +177,7 @@ export class View implements Keys {
   }
 
   /** The keys are taken already. */
-  turn(_wanted: readonly WantedKey[], run: RunTurn, done: (failure: Failure | undefined) => void): void {
+  transact(_wanted: readonly WantedKey[], run: RunWithin, done: (failure: Failure | undefined) => void): void {
     run(this, () => done(undefined));
   }
 

@@ -154,7 +154,7 @@ function runTransaction(
   };
   const wanted = keysOf(server, connection, requests, watched);
   if (wanted === undefined) run(connection.own, finish);
-  else connection.own.turn(wanted, run, finish);
+  else connection.own.transact(wanted, run, finish);
 }
 
 /**

@@ -8,7 +8,7 @@ import type { Server } from '../../server.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
 import { sendAll } from '../pubsub/publishing.js';
-import { type AskedScript, engine, runner, ScriptTurn } from './script-turn.js';
+import { type AskedScript, engine, runner, ScriptOperation } from './script-operation.js';
 import { portableScript } from './sent-scripts.js';
 
 const FIRST_KEY = 3;
@@ -62,26 +62,26 @@ export function runScript(
     isReadonly: isReadonly || !writes,
     writesAnyway,
   };
-  const turn = new ScriptTurn(server, connection, asked);
+  const operation = new ScriptOperation(server, connection, asked);
   const { session, requests, outbox: outer } = connection;
   const done = (failure: Failure | undefined): void => {
-    const error = turn.ended(failure, slot.command);
+    const error = operation.ended(failure, slot.command);
     if (error !== undefined) {
       refuse(server, slot, error);
       return;
     }
-    if (outer === undefined) sendAll(server, turn.outbox);
-    else for (const message of turn.outbox) outer.push(message);
-    slot.out.append(turn.reply);
-    turn.reply.clear();
+    if (outer === undefined) sendAll(server, operation.outbox);
+    else for (const message of operation.outbox) outer.push(message);
+    slot.out.append(operation.reply);
+    operation.reply.clear();
     slot.complete();
   };
   // What this client has asked before may use any key, and so may this script, before what comes later does.
-  const mayNeedMore = connection.asksCluster && (turn.mayNeedMore || requests.hasScripts);
+  const mayNeedMore = connection.asksCluster && (operation.mayNeedMore || requests.hasScripts);
   // At another node it could overtake a write of this client that is under way.
   const followsNoWrite = mayNeedMore || connection.outstanding === 1;
-  const portable = followsNoWrite ? portableScript(server, connection, asked, turn) : undefined;
-  const start = (): void => session.turn(turn.wanted, turn.run, done, mayNeedMore, portable);
+  const portable = followsNoWrite ? portableScript(server, connection, asked, operation) : undefined;
+  const start = (): void => session.transact(operation.wanted, operation.run, done, mayNeedMore, portable);
   if (mayNeedMore) requests.runAsScript(slot, start);
   else start();
 }

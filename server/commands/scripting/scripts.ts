@@ -10,7 +10,7 @@ import { NOT_AN_INTEGER } from '../errors.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { keyCount, killLong, runScript } from './run-script.js';
 import { READ_KEYS, SCRIPT_KEYS, UNTOLD } from './script-keys.js';
-import { engine } from './script-turn.js';
+import { engine } from './script-operation.js';
 
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const SHORT_BYTES_MAX = 1024;

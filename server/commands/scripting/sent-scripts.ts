@@ -19,7 +19,7 @@ import type { ClientConnection } from '../../net/connection.js';
 import type { Outgoing } from '../../net/transaction.js';
 import { scriptHeading } from '../../scripting/headings.js';
 import type { Server } from '../../server.js';
-import { type AskedScript, ScriptTurn } from './script-turn.js';
+import { type AskedScript, ScriptOperation } from './script-operation.js';
 
 const SHA_BYTES = 20;
 const LENGTH_BYTES = 4;
@@ -34,7 +34,7 @@ export function portableScript(
   server: Server,
   connection: ClientConnection,
   { script, keys, args, resp, isReadonly, writesAnyway }: AskedScript,
-  turn: ScriptTurn,
+  operation: ScriptOperation,
 ): Portable | undefined {
   const { login, tracker, follows, selected } = connection;
   const isWatched = tracker !== undefined || server.monitors.isOn || server.events.areOn;
@@ -53,7 +53,7 @@ export function portableScript(
     },
     answered: (answer) => {
       const read = readable(() => readAnswer(new FieldReader(answer)));
-      if (read !== undefined) turn.ranElsewhere(read.reply, read.published);
+      if (read !== undefined) operation.ranElsewhere(read.reply, read.published);
       return read !== undefined;
     },
   };
@@ -84,15 +84,15 @@ export function receiveScripts(server: Server, standIn: () => ClientConnection):
     const heading = text && scriptHeading({ sha, text });
     if (typeof heading !== 'object') return undefined;
     const command = [EVALSHA, Buffer.from(sha)];
-    return guestOf(new ScriptTurn(server, connectionIn(selected), { ...rest, script: heading.script, command }));
+    return guestOf(new ScriptOperation(server, connectionIn(selected), { ...rest, script: heading.script, command }));
   });
 }
 
-function guestOf(turn: ScriptTurn): Guest {
-  const { wanted, run, reply } = turn;
+function guestOf(operation: ScriptOperation): Guest {
+  const { wanted, run, reply } = operation;
   const answer: Guest['answer'] = (failure) => {
-    const error = turn.ended(failure, undefined);
-    const published = error === undefined ? turn.outbox : [];
+    const error = operation.ended(failure, undefined);
+    const published = error === undefined ? operation.outbox : [];
     if (error !== undefined || reply.isOverfull) {
       reply.clear();
       reply.error(error ?? TOO_LONG);

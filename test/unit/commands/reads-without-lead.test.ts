@@ -87,7 +87,7 @@ for (const [size, words] of [
     // From now on the lead answers nothing about these keys.
     const wanted = [...KEYS].map((key) => ({ address: addressOf(`{${tag}}${key}`), reads: true }));
     await new Promise<void>((resolve) =>
-      session.turn(
+      session.transact(
         wanted,
         () => resolve(),
         () => undefined,

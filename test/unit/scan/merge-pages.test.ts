@@ -1,9 +1,9 @@
 import test from 'ava';
-import { mergePages, type Standing } from '../../../cluster/scan/merge-pages.js';
+import { type HolderRole, mergePages } from '../../../cluster/scan/merge-pages.js';
 import { HASH_MAX } from '../../../cluster/scan/place.js';
 
 /** `A` is there, `-A` was deleted; hashes follow the alphabet. */
-function heard(keys: string, standing: Standing = 'primary', upTo = HASH_MAX) {
+function heard(keys: string, standing: HolderRole = 'primary', upTo = HASH_MAX) {
   const rows = keys
     .split(' ')
     .filter((word) => word !== '')

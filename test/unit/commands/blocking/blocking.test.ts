@@ -114,9 +114,9 @@ test.serial('what was taken for a client that has gone meanwhile is put back', a
     if (connection === undefined) throw new Error('the client is not known');
     let turns = 0;
     const { own } = connection;
-    const turn = own.turn.bind(own);
-    own.turn = (wanted, run, done) =>
-      turn(wanted, run, (failure) => {
+    const transact = own.transact.bind(own);
+    own.transact = (wanted, run, done) =>
+      transact(wanted, run, (failure) => {
         turns++;
         connection.close('for this test');
         done(failure);
@@ -266,11 +266,11 @@ test.serial(
     await client.ask('PING');
     const session = [...at(0).server.clients].at(-1)?.session;
     if (session === undefined) return t.fail();
-    const turn = session.turn.bind(session);
+    const transact = session.transact.bind(session);
     const taken: string[][] = [];
-    session.turn = (wanted, ...rest) => {
+    session.transact = (wanted, ...rest) => {
       taken.push(wanted.map(({ address }) => address.key));
-      turn(wanted, ...rest);
+      transact(wanted, ...rest);
     };
     const { reply } = await waiting(client, `BRPOP ${keys.join(' ')} 0`);
     t.deepEqual(taken, []);

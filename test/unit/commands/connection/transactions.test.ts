@@ -98,7 +98,7 @@ test('a plain write waits while a transaction has its key', async (t) => {
   };
   const failure = await new Promise((resolve) => {
     const wanted = address === undefined ? [] : [{ address, reads: true }];
-    session?.turn(wanted, (_within, end) => void look().then(end), resolve);
+    session?.transact(wanted, (_within, end) => void look().then(end), resolve);
   });
   t.is(failure, undefined);
   await late;
@@ -119,7 +119,7 @@ test('what a transaction writes on top of flushed values is flushed too', async 
         for (const each of wanted) within.put(each.address, undefined, written, undefined, () => end());
       });
     };
-    session?.turn(wanted, run, resolve);
+    session?.transact(wanted, run, resolve);
   });
   t.is(failure, undefined);
   t.is(await client?.ask('GET k'), '$-1\r\n');

@@ -262,7 +262,7 @@ test('increments that the key does not allow together are done one by one, befor
     const run = (_within: Keys, ended: () => void): void => {
       end = ended;
     };
-    client.session.turn(wanted('k'), run, resolve);
+    client.session.transact(wanted('k'), run, resolve);
   });
   for (const units of [2, 1, 3, 1]) client.modify('k', by(units), `by ${units}`);
   client.get('k', 'get');
@@ -335,7 +335,7 @@ test('a transaction asks another node for a key after the puts of its client tha
   const client = scripted.openClient(SLOT_OF_PEER);
   client.put('k', 'v');
   const address = addressAt(partitionOfSlot(SLOT_OF_PEER), 0, 'k');
-  client.session.turn(
+  client.session.transact(
     [{ address, reads: true }],
     () => undefined,
     () => undefined,
@@ -347,7 +347,7 @@ test('a transaction asks another node for a key after the puts of its client tha
 test('a transaction on a key that another node leads does not wait for the own store', async (t) => {
   const scripted = await ScriptedNode.open({ disk: await diskWith('k'), cold: true });
   const address = addressAt(partitionOfSlot(SLOT_OF_PEER), 0, 'k');
-  scripted.openClient(SLOT_OF_PEER).session.turn(
+  scripted.openClient(SLOT_OF_PEER).session.transact(
     [{ address, reads: true }],
     () => undefined,
     () => undefined,
@@ -445,7 +445,7 @@ async function turns() {
           begun.push(name);
           ends.set(name, end);
         };
-        client.session.turn(wanted(...keys), run, resolve);
+        client.session.transact(wanted(...keys), run, resolve);
       }),
     end(name: string): Promise<void> {
       ends.get(name)?.();
@@ -504,7 +504,7 @@ test('a turn waits for the gets of its keys that are under way', async (t) => {
   const begin = (): void => {
     isBegun = true;
   };
-  client.session.turn(wanted('k'), begin, () => undefined);
+  client.session.transact(wanted('k'), begin, () => undefined);
   await scripted.advance(0);
   t.false(isBegun);
   for (const peer of scripted.peers) for (const asked of peer.gets) asked.replySame();
@@ -525,7 +525,7 @@ test('a turn on two keys that its client holds as one does not wait for itself',
   const begin = (): void => {
     isBegun = true;
   };
-  client.session.turn(
+  client.session.transact(
     keys.map((address) => ({ address, reads: false })),
     begin,
     () => undefined,

@@ -55,7 +55,7 @@ test('a transaction takes values that are longer together than a frame', async (
     }
     end();
   };
-  scripted.openClient().session.turn(
+  scripted.openClient().session.transact(
     addresses.map((address) => ({ address, reads: false })),
     run,
     (failure) => {

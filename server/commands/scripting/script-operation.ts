@@ -1,5 +1,5 @@
 /** A script as an operation on several keys: which keys it is expected to need, how it runs on them, and what it has answered and published. */
-import type { RunTurn } from '../../../cluster/coordinator/keys.js';
+import type { RunWithin } from '../../../cluster/coordinator/keys.js';
 import type { WantedKey } from '../../../cluster/coordinator/transaction/taken.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Command } from '../../catalogue/command-table.js';
@@ -35,7 +35,7 @@ export interface AskedScript {
   readonly writesAnyway: boolean;
 }
 
-export class ScriptTurn {
+export class ScriptOperation {
   readonly wanted: readonly WantedKey[];
   readonly reply: ReplyBuffer;
   /** What it publishes. */
@@ -73,7 +73,7 @@ export class ScriptTurn {
   }
 
   /** It may run more than once. The last run counts. */
-  readonly run: RunTurn = (within, end) => {
+  readonly run: RunWithin = (within, end) => {
     this.#isTooOld = within.missing === undefined;
     if (this.#isTooOld) {
       end();

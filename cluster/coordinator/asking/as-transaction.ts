@@ -9,7 +9,7 @@ import type { Keys } from '../keys.js';
 import { bareReply, type ForwardedReply, type Modification } from './forwarded.js';
 
 /** `keys`: of a session that has asked for nothing else. */
-export function changeInTurn(
+export function changeAsTransaction(
   { hybridClock }: Coordination,
   keys: Keys,
   { address, change }: Modification,
@@ -36,7 +36,7 @@ export function changeInTurn(
       });
     }
   };
-  keys.turn([{ address, reads: true }], run, (failure) => {
+  keys.transact([{ address, reads: true }], run, (failure) => {
     if (failure !== undefined) done(bareReply(failure));
     else if (requests === undefined || reply.failure !== undefined) done(reply);
     else done({ ...reply, previous: encodeAnswers(hybridClock.last, answers) });
