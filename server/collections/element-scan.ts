@@ -1,7 +1,7 @@
 /** `HSCAN`, `SSCAN` and `ZSCAN`. A scan gives every element that is there all the time, and can go on at any node. */
 import { INVALID_CURSOR, parseCursor, parseScanOptions } from '../commands/arguments/scan-arguments.js';
 import type { ByName } from './by-name.js';
-import type { KeyFunction } from './key-function.js';
+import type { KeyFunction } from './key-type.js';
 
 /** Redis packs a hash or a sorted set if none of its parts is longer. */
 const PACKED_BYTES_MAX = 64;

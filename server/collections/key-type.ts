@@ -14,8 +14,10 @@ import { COLLECTION, LARGE } from '../../cluster/version/kinds.js';
 import { decodeHead } from '../../cluster/version/large-collection.js';
 import type { Dot, VersionVector } from '../../cluster/version/object.js';
 import type { Sums } from '../../cluster/version/sums.js';
+import type { ReplyBuffer } from '../resp/reply-buffer.js';
 import { RequestMemory } from '../resp/request-bytes.js';
 import { REMOVED } from './key-facts.js';
+import type { Work } from './work.js';
 
 /** Of the elements of collections that stay open. */
 const VALUES = new RequestMemory(8 * 1024);
@@ -132,6 +134,27 @@ export interface KeyType<T> {
   take?(open: T, changes: Changes): void;
   /** What is written, once something has changed. */
   close(open: T, held: KeyHeld, writing: Writing): Written;
+}
+
+/** What a function gets besides the key. */
+export interface KeyCall {
+  /** As the client has sent them: `args[0]` is the command's name, and `args[1]` the key. */
+  readonly args: readonly Buffer[];
+  /** Takes the reply. */
+  readonly out: ReplyBuffer;
+  readonly nowMs: number;
+  /** See `KeyHeld.place`. */
+  readonly place: number;
+}
+
+/** A type, and what a command does with a key of it. */
+export interface KeyFunction<T = unknown> {
+  readonly type: KeyType<T>;
+  /**
+   * Writes one reply to `asked.out`, or returns the text of an error. What it has changed before is undone then, if the type has `take`: others
+   * must not have changed anything. Where it may take long, it is work that comes to that: others have their turn between, if they can.
+   */
+  run(held: T, asked: KeyCall): string | undefined | Work<string | undefined>;
 }
 
 /** A collection while a function runs on it. Without elements it is a missing key. */

@@ -2,8 +2,7 @@
 import { type Collection, collectionClock, decodeCollection, type Element } from '../../cluster/version/collection.js';
 import { timedCollection } from '../../cluster/version/collection-expiry.js';
 import { COLLECTION } from '../../cluster/version/kinds.js';
-import type { KeyFunction } from './key-function.js';
-import type { KeyType, Writing } from './key-type.js';
+import type { KeyFunction, KeyType, Writing } from './key-type.js';
 import { List } from './list.js';
 
 /** A key of any type, for a collection that takes its place. */

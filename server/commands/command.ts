@@ -1,6 +1,6 @@
 import type { ArgumentRow, DescribedCommand } from '../catalogue/described-command.js';
 import { redisCommand } from '../catalogue/redis-commands.js';
-import type { KeyFunction } from '../collections/key-function.js';
+import type { KeyFunction } from '../collections/key-type.js';
 import type { ClientConnection } from '../net/connection.js';
 import type { ReplySlot } from '../net/reply-line.js';
 import type { Server } from '../server.js';

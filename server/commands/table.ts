@@ -1,5 +1,5 @@
 import type { DescribedCommand } from '../catalogue/described-command.js';
-import type { KeyFunction } from '../collections/key-function.js';
+import type { KeyFunction } from '../collections/key-type.js';
 import { replicaCommands } from '../leave/replica-commands.js';
 import { absentFeatures } from './absent-features.js';
 import { aclCommands } from './acl/acl.js';

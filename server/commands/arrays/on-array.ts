@@ -1,5 +1,5 @@
 /** Rows of commands on an array. */
-import type { KeyCall, KeyFunction } from '../../collections/key-function.js';
+import type { KeyCall, KeyFunction } from '../../collections/key-type.js';
 import { ARRAY, type SparseArray } from '../../collections/sparse-array.js';
 import type { Server } from '../../server.js';
 import { type CommandRow, refuse } from '../command.js';

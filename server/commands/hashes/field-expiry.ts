@@ -1,5 +1,5 @@
 /** Fields that expire, as in Redis 7.4. */
-import type { KeyCall } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-type.js';
 import { HASH, type Keyed } from '../../collections/keyed.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';

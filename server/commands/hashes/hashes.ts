@@ -1,7 +1,7 @@
 /** Commands that read and write fields of a hash. */
 import { binaryText } from '../../../cluster/short-bytes.js';
 import { elementScan, isPacked } from '../../collections/element-scan.js';
-import type { KeyFunction } from '../../collections/key-function.js';
+import type { KeyFunction } from '../../collections/key-type.js';
 import { HASH, type Keyed } from '../../collections/keyed.js';
 import { replyFault } from '../../collections/reply-fault.js';
 import { eachOf, ITEMS_A_STEP, type Work } from '../../collections/work.js';

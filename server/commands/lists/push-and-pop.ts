@@ -1,6 +1,6 @@
 /** Commands at the ends of a list. */
 
-import type { KeyCall } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-type.js';
 import { LIST, type List } from '../../collections/list.js';
 import type { Work } from '../../collections/work.js';
 import { parseInt64 } from '../arguments/words.js';

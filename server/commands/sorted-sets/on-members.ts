@@ -1,5 +1,5 @@
 /** Rows of commands on one sorted set. */
-import type { KeyCall, KeyFunction } from '../../collections/key-function.js';
+import type { KeyCall, KeyFunction } from '../../collections/key-type.js';
 import { SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
 import type { CommandRow } from '../command.js';
 import { onKey } from '../on-key.js';

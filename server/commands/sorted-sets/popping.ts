@@ -1,6 +1,6 @@
 /** Commands that remove the members with the lowest or the highest scores and return them. */
 
-import type { KeyFunction } from '../../collections/key-function.js';
+import type { KeyFunction } from '../../collections/key-type.js';
 import { type Member, SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
 import type { Work } from '../../collections/work.js';
 import { keyword, parseInt64 } from '../arguments/words.js';

@@ -1,6 +1,6 @@
 /** `XCLAIM` and `XAUTOCLAIM`: a consumer takes over what another one has not acknowledged. */
 import type { Element } from '../../../cluster/version/collection.js';
-import type { KeyCall } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-type.js';
 import { isIdle } from '../../collections/pending-entry.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import type { Group } from '../../collections/stream-group.js';

@@ -1,5 +1,5 @@
 /** `XDELEX` and `XACKDEL`: delete entries, and say what becomes of those that groups have not acknowledged. */
-import type { KeyCall } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-type.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import { INVALID_ID } from '../../collections/stream-id.js';
 import type { Unacknowledged } from '../../collections/stream-trim.js';

@@ -1,5 +1,5 @@
 import type { Element } from '../../../cluster/version/collection.js';
-import type { KeyCall, KeyFunction } from '../../collections/key-function.js';
+import type { KeyCall, KeyFunction } from '../../collections/key-type.js';
 import { deliveries, idleMs, isIdle, type Pending } from '../../collections/pending-entry.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import type { Group } from '../../collections/stream-group.js';

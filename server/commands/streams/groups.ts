@@ -1,5 +1,5 @@
 /** `XGROUP`: makes and removes groups and consumers. */
-import type { KeyCall, KeyFunction } from '../../collections/key-function.js';
+import type { KeyCall, KeyFunction } from '../../collections/key-type.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import { HIGHEST_ID, INVALID_ID, LOWEST_ID, parseId } from '../../collections/stream-id.js';
 import { keyword, parseInt64 } from '../arguments/words.js';

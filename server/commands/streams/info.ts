@@ -1,5 +1,5 @@
 /** `XINFO`: what is known of a stream, its groups and their consumers. */
-import type { KeyCall, KeyFunction } from '../../collections/key-function.js';
+import type { KeyCall, KeyFunction } from '../../collections/key-type.js';
 import { type Consumer, deliveries, type Pending } from '../../collections/pending-entry.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import type { Group } from '../../collections/stream-group.js';

@@ -1,5 +1,5 @@
 /** `XACK` and `XPENDING`: entries that were given to consumers, and not acknowledged so far. */
-import type { KeyCall } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-type.js';
 import { deliveries, idleMs as idleOf, isIdle, type Pending } from '../../collections/pending-entry.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import type { Group } from '../../collections/stream-group.js';

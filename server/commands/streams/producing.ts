@@ -1,5 +1,5 @@
 /** `XCFGSET` and `XIDMPRECORD`: what a stream remembers of producers, which add each entry once with `XADD` and `IDMP`. */
-import type { KeyCall } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-type.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import { INVALID_ID, parseId } from '../../collections/stream-id.js';
 import { keyword, parseInt64 } from '../arguments/words.js';

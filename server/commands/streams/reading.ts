@@ -2,7 +2,7 @@
 import { WRONG_TYPE } from '../../../cluster/coordinator/changes/held.js';
 import type { Keys } from '../../../cluster/coordinator/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { KeyFunction } from '../../collections/key-function.js';
+import type { KeyFunction } from '../../collections/key-type.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import { INVALID_ID, parseId } from '../../collections/stream-id.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';

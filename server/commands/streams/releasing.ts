@@ -1,5 +1,5 @@
 /** `XNACK`: a consumer gives back what it can't work on, so that others get it at once. */
-import type { KeyCall } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-type.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import { INVALID_ID } from '../../collections/stream-id.js';
 import { keyword, parseInt64 } from '../arguments/words.js';

@@ -1,5 +1,5 @@
 /** Commands on the entries of a stream. */
-import type { KeyCall } from '../../collections/key-function.js';
+import type { KeyCall } from '../../collections/key-type.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import {
   HIGHEST_ID,
