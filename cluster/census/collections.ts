@@ -13,13 +13,27 @@
 import { Address, DB_COUNT, elementName, type KeyMark, ownerOf } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import type { ActorId } from '../version/actor.js';
+import type { ObjectBytes } from '../version/codec.js';
 import { covers, type Dot, hasSeen, type VersionVector } from '../version/object.js';
 import { isHidden, waits } from '../version/rows-ahead.js';
+import { isPlain, NotedRuns } from './runs.js';
 
 /** The elements that live and are not hidden: how many, and the sum of their names and versions. */
 export interface Summary {
   readonly count: number;
   readonly sum: number;
+}
+
+/** `more`: how many elements the rows have beside the first of each (`runs.ts`). */
+interface Counted extends Summary {
+  readonly more?: number;
+}
+
+/** Of a list or a stream: the rows that live and are not hidden, their elements, and the reach of its runs (`runs.ts`). */
+export interface Extent {
+  readonly rows: number;
+  readonly elements: number;
+  readonly reach: number;
 }
 
 /** Rows that are hidden for good and wait for the sweep, and about how many bytes they take. */
@@ -44,8 +58,8 @@ interface Span {
 
 /** What a reader has found. */
 interface Found extends Readonly<Span> {
-  readonly all: Summary | undefined;
-  readonly shown: Summary;
+  readonly all: Counted | undefined;
+  readonly shown: Counted;
 }
 
 /** Counts elements that live: those of a snapshot, and what has changed since. */
@@ -57,19 +71,24 @@ class Tally {
   /** The sum of the elements that have come to life or died since this was made, and that of those that lived then. */
   #sumOfChanges = 0;
   #sumBefore = 0;
+  /** The same for `Counted.more`. */
+  #moreOfChanges = 0;
+  #moreBefore = 0;
   /** How often the database had been flushed when that was found out. */
   #flushes = 0;
 
   /** `term`: of the element's sum. */
-  add(change: 1 | -1, term: number): void {
+  add(change: 1 | -1, term: number, more: number): void {
     this.#changes += change;
+    this.#moreOfChanges += change * more;
     this.#sumOfChanges ^= term;
   }
 
   /** To be called when a snapshot is made. What that calls gets what the snapshot had. */
-  snapshot(): (had: Summary, flushes: number) => void {
-    const [changesThen, sumThen] = [this.#changes, this.#sumOfChanges];
-    return ({ count, sum }, flushes) => {
+  snapshot(): (had: Counted, flushes: number) => void {
+    const [changesThen, sumThen, moreThen] = [this.#changes, this.#sumOfChanges, this.#moreOfChanges];
+    return ({ count, sum, more = 0 }, flushes) => {
+      this.#moreBefore = more - moreThen;
       this.#before = count - changesThen;
       this.#sumBefore = sum ^ sumThen;
       this.#flushes = flushes;
@@ -80,6 +99,11 @@ class Tally {
   summary(flushes: number): Summary | undefined {
     if (this.#before === undefined || this.#flushes !== flushes) return undefined;
     return { count: this.#before + this.#changes, sum: (this.#sumBefore ^ this.#sumOfChanges) >>> 0 };
+  }
+
+  counted(flushes: number): Required<Counted> | undefined {
+    const summary = this.summary(flushes);
+    return summary && { ...summary, more: this.#moreBefore + this.#moreOfChanges };
   }
 
   /** As `summary`, without the sum. */
@@ -99,15 +123,18 @@ class Collection implements Span {
   readonly clock = new Map<ActorId, number>();
   /** No element that is shown was written before these, by actor. */
   readonly oldest = new Map<ActorId, number>();
+  /** Undefined: all rows were plain. */
+  runs: NotedRuns | undefined;
   /** Those that wait for their head, and were all written as this dot. */
   ahead: { readonly dot: Dot; readonly tally: Tally } | undefined;
   /** No element lives outside. */
   first: string | undefined;
   last: string | undefined;
   /** For the warm-up: what it has found, and whom to tell that. */
-  warmed: (had: Summary, flushes: number) => void = this.all.snapshot();
+  warmed: (had: Counted, flushes: number) => void = this.all.snapshot();
   found = 0;
   sumFound = 0;
+  moreFound = 0;
   /** How often the database had been flushed when the warm-up began to look. */
   flushes: number;
   readonly reads = new Set<CollectionRead>();
@@ -131,8 +158,8 @@ class Collection implements Span {
 class CollectionRead implements Span {
   /** What is hidden from its readers. */
   readonly hidden: VersionVector;
-  readonly hadAll: (had: Summary, flushes: number) => void;
-  readonly hadShown: (had: Summary, flushes: number) => void;
+  readonly hadAll: (had: Counted, flushes: number) => void;
+  readonly hadShown: (had: Counted, flushes: number) => void;
   /** What has come to life since. */
   first: string | undefined;
   last: string | undefined;
@@ -194,7 +221,7 @@ export class Collections {
     collection.hidden = hidden;
     this.#hiding.set(collection, owner.db);
     const flushes = this.#flushesOf(owner);
-    const known = shown.summary(flushes);
+    const known = shown.counted(flushes);
     const hidesNoOther = [...oldest].every(([actor, counter]) => !hasSeen(hidden, { actor, counter }));
     const isAwaited = [...clock].some(([actor, counter]) => {
       const dot = { actor, counter };
@@ -210,12 +237,22 @@ export class Collections {
     if (ahead !== undefined && !waits(hidden, ahead.dot)) collection.ahead = undefined;
     collection.shown = new Tally();
     oldest.clear();
+    collection.runs?.oldest.clear();
     if (all.count(flushes) === undefined) return;
     if (covers(hidden, clock)) collection.shown.snapshot()(EMPTY, flushes);
     else if (ahead !== undefined && !isHidden(hidden, ahead.dot) && covers(withDot(hidden, ahead.dot), clock)) {
       collection.shown = ahead.tally;
       oldest.set(ahead.dot.actor, ahead.dot.counter);
     }
+  }
+
+  /** Undefined: only a reader of all rows can tell. */
+  extent(owner: Address, flushedUpTo: number): Extent | undefined {
+    const collection = this.#collections[owner.partition]?.get(owner.name);
+    const counted = collection?.shown.counted(this.#flushesOf(owner));
+    const reach = collection?.runs === undefined ? 0 : collection.runs.reach(collection.hidden, flushedUpTo);
+    if (counted === undefined || reach === undefined) return undefined;
+    return { rows: counted.count, elements: counted.count + counted.more, reach };
   }
 
   /** About how many bytes the rows take that are not hidden. */
@@ -289,6 +326,14 @@ export class Collections {
     }
   }
 
+  /** To follow `wrote` for a row that lives. */
+  noteRun(element: Pick<Address, 'partition'> & KeyMark, dot: Dot, row: ObjectBytes): void {
+    if (isPlain(row)) return;
+    const collection = this.#collectionOf(element.partition, ownerOf(element));
+    collection.runs ??= new NotedRuns();
+    collection.runs.note(elementName(element), row, !isHidden(collection.hidden, dot));
+  }
+
   /** The first row that waits for this head has come. */
   #beginAhead(collection: Collection, dot: Dot, element: Pick<Address, 'partition'>, owner: KeyMark): void {
     const flushes = this.#flushesOf(owner);
@@ -298,7 +343,7 @@ export class Collections {
     collection.ahead = { dot, tally };
     const { all } = collection;
     if (collection.shown !== all) return;
-    const known = all.summary(flushes);
+    const known = all.counted(flushes);
     collection.shown = new Tally();
     if (known !== undefined) collection.shown.snapshot()(known, flushes);
   }
@@ -318,8 +363,8 @@ export class Collections {
     return this.#collections[owner.partition]?.get(owner.name)?.changed === names;
   }
 
-  /** HOT PATH of elements. One has come to life (1), or has died (-1). `fingerprint`: of its version, which was written as `dot`. */
-  add(element: Pick<Address, 'partition'> & KeyMark, change: 1 | -1, fingerprint: number, dot: Dot): void {
+  /** HOT PATH of elements. One has come to life (1), or has died (-1). `fingerprint`: of its version, which was written as `dot`. `more`: see `Counted`. */
+  add(element: Pick<Address, 'partition'> & KeyMark, change: 1 | -1, fingerprint: number, dot: Dot, more = 0): void {
     const owner = ownerOf(element);
     const collection = this.#collectionOf(element.partition, owner);
     const { all, shown, hidden } = collection;
@@ -332,12 +377,12 @@ export class Collections {
       for (const read of collection.reads) widen(read, name);
     }
     const term = termOf(element, fingerprint);
-    all.add(change, term);
+    all.add(change, term, more);
     if (isHidden(hidden, dot)) {
       const { ahead } = collection;
-      if (ahead?.dot.counter === dot.counter && ahead.dot.actor === dot.actor) ahead.tally.add(change, term);
+      if (ahead?.dot.counter === dot.counter && ahead.dot.actor === dot.actor) ahead.tally.add(change, term, more);
     } else {
-      if (shown !== all) shown.add(change, term);
+      if (shown !== all) shown.add(change, term, more);
       collection.changed?.add(elementName(element));
       if ((collection.changed?.size ?? 0) > CHANGED_MAX) collection.changed = undefined;
     }
@@ -385,14 +430,16 @@ export class Collections {
       collection.warmed = collection.all.snapshot();
       collection.found = 0;
       collection.sumFound = 0;
+      collection.moreFound = 0;
       collection.flushes = this.#flushesOf({ db: name.charCodeAt(0) });
     }
   }
 
   /** An element that lived at `begin`, in the version with this fingerprint. */
-  found(element: Address, fingerprint: number): void {
+  found(element: Address, fingerprint: number, more = 0): void {
     const collection = this.#collectionOf(element.partition, ownerOf(element));
     collection.found++;
+    collection.moreFound += more;
     collection.sumFound ^= termOf(element, fingerprint);
   }
 
@@ -400,7 +447,8 @@ export class Collections {
     this.#states[partition] = COUNTED;
     for (const collection of this.#collections[partition]?.values() ?? []) {
       // Where it was flushed meanwhile, some of what was found is gone.
-      collection.warmed({ count: collection.found, sum: collection.sumFound }, collection.flushes);
+      const { found, sumFound, moreFound, flushes } = collection;
+      collection.warmed({ count: found, sum: sumFound, more: moreFound }, flushes);
     }
   }
 

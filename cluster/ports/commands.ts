@@ -28,6 +28,23 @@ export interface KeyHeld {
 /** A request of the server's own: its bytes, or what makes them for another node. */
 export type CommandRequest = Buffer | { readonly bytes: Buffer };
 
+/** So many elements of a list or a stream are not here. All that are before `from`, and from `to` on, are. */
+export interface Gap {
+  readonly from: string;
+  readonly to: string;
+  readonly count: number;
+}
+
+/** Of a gap. */
+export type Side = 'front' | 'back' | 'both';
+
+/** Thrown by a request that needs elements of the gap, probably at this side. It has changed nothing, and can run again. */
+export class NotRead extends Error {
+  constructor(readonly side: Side) {
+    super('elements of a collection were not read');
+  }
+}
+
 /** A key on which commands run, one after the other. */
 export interface OpenKey {
   /** Answers are bytes of the server's own, too. */
@@ -50,6 +67,8 @@ export interface OpenKey {
   savepoint(): () => void;
   /** For such a collection: these elements are there too, or others have written them. False: it can't be used any more. */
   take(changes: ReadonlyMap<string, Element | undefined>): boolean;
+  /** For a list or a stream. While it has a gap, all that looks at elements may throw `NotRead`. */
+  lacks(gap: Gap | undefined): void;
   /** The next commands run at another time. */
   goOn(held: KeyHeld): void;
   /** All that is in it, in the order of its type. */

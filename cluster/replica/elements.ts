@@ -1,7 +1,8 @@
 /**
  * The elements of collections that a replica holds, in their order and counted: rows of the store, and those in memory that it lacks so far.
  */
-import { type Collections, type HiddenRows, type Summary, termOf } from '../census/collections.js';
+import { type Collections, type Extent, type HiddenRows, type Summary, termOf } from '../census/collections.js';
+import { isPlain, moreIn } from '../census/runs.js';
 import type { Entry } from '../memory/entry.js';
 import { ENTRY_OVERHEAD_BYTES } from '../memory/limits.js';
 import type { ObjectCache } from '../memory/object-cache.js';
@@ -55,7 +56,7 @@ interface Parts {
 
 /** Nothing has expired before that. */
 const NEVER_MS = 0;
-/** Stands for an element in memory that lives, where nobody wants to see it: its fingerprint, and the dot of its last write. */
+/** Stands for a plain row in memory that lives, where nobody wants to see it: its fingerprint, and the dot of its last write. */
 const FINGERPRINT_BYTES = 4;
 const MARK_BYTES = 20;
 
@@ -145,6 +146,11 @@ export class Elements {
     return this.#parts.collections.summary(owner);
   }
 
+  /** Of a list or a stream, as it is now. Undefined: only a reader of all rows can tell. */
+  extent(owner: Address, flushedUpTo: number): Extent | undefined {
+    return this.#parts.collections.extent(owner, flushedUpTo);
+  }
+
   /** From now on `names` gets the rows of the collection that change here, instead of what was given before. */
   follow(owner: Address, names: Set<string>): void {
     this.#parts.collections.follow(owner, names);
@@ -174,7 +180,9 @@ export class Elements {
         const living = this.#living(address.db, record);
         const bytes = ENTRY_OVERHEAD_BYTES + address.key.length + record.length;
         collections.wrote(address, newestDot(record), living !== undefined, bytes);
-        if (living !== undefined) collections.found(address, versionFingerprint(living));
+        if (living === undefined) return;
+        collections.noteRun(address, newestDot(living), living);
+        collections.found(address, versionFingerprint(living), moreIn(living));
       },
       complete: (partition) => {
         observer.complete(partition);
@@ -217,10 +225,8 @@ export class Elements {
     const { writes, end, cutAt } = this.#unsettled(low, high, isBack, most, nowMs, wants, copy);
     const scan = store.scan(isBack && end ? end : dataKey(low), !isBack && end ? behind(end) : dataKey(high), isBack);
     const rows = new MergedRows((count) => scan.next(count), writes, isBack);
-    let count = 0;
-    let sum = 0;
-    let countShown = 0;
-    let sumShown = 0;
+    const all = { count: 0, sum: 0, more: 0 };
+    const shown = { ...all };
     let nearest: string | undefined;
     let farthest: string | undefined;
     let isRead = false;
@@ -235,15 +241,13 @@ export class Elements {
           const address = storedAddress(key);
           const name = elementName(address);
           const dot = isMark ? dotAt(record, FINGERPRINT_BYTES) : newestDot(record);
-          count++;
           if (!isCounted) {
             const term = termOf(address, isMark ? record.readUInt32LE(0) : versionFingerprint(record));
             if (!isMark) collections.wrote(address, dot, true);
-            sum ^= term;
-            if (!isHidden(read.hidden, dot)) {
-              countShown++;
-              sumShown ^= term;
-            }
+            if (!isMark) collections.noteRun(address, dot, record);
+            const more = isMark ? 0 : moreIn(record);
+            countIn(all, term, more);
+            if (!isHidden(read.hidden, dot)) countIn(shown, term, more);
           }
           nearest ??= name;
           farthest = name;
@@ -260,15 +264,15 @@ export class Elements {
       const reached = isRead ? (cutAt ?? (isBack ? from : to)) : undefined;
       const [least, greatest] = isBack ? [farthest, nearest ?? reached] : [nearest ?? reached, farthest];
       collections.end(owner, read, {
-        all: !isCounted && isAll && isFromFirst && isToLast ? { count, sum } : undefined,
-        shown: { count: countShown, sum: sumShown },
+        all: !isCounted && isAll && isFromFirst && isToLast ? all : undefined,
+        shown,
         first: isFromFirst && (isAll || !isBack) ? least : undefined,
         last: isToLast && (isAll || isBack) ? greatest : undefined,
       });
     }
     if (cutAt === undefined) return undefined;
     // Where none was found, the next part begins at the last one that was looked at, as the collection does now.
-    const isBehind = isBack === (count === 0);
+    const isBehind = isBack === (nearest === undefined);
     const next = isBehind ? `${cutAt}\0` : cutAt;
     return isBack ? { ...range, to: next } : { ...range, from: next };
   }
@@ -320,7 +324,14 @@ function soundRecord(key: Buffer, record: Buffer): Buffer {
   throw new StoreError(`the row ${key.toString('hex')} is damaged: ${fault}`);
 }
 
+function countIn(counted: { count: number; sum: number; more: number }, term: number, more: number): void {
+  counted.count++;
+  counted.sum ^= term;
+  counted.more += more;
+}
+
 function markOf(record: Buffer): Buffer {
+  if (!isPlain(record)) return Buffer.from(record);
   const mark = Buffer.alloc(MARK_BYTES);
   mark.writeUInt32LE(versionFingerprint(record), 0);
   record.copy(mark, FINGERPRINT_BYTES, siblingsOffset(record));

@@ -3,6 +3,7 @@
 import type { Collections } from '../census/collections.js';
 import type { ExpiryFigures } from '../census/expiry-figures.js';
 import type { KeyCounts } from '../census/key-counts.js';
+import { moreIn } from '../census/runs.js';
 import type { Journal } from '../journal/journal.js';
 import type { WriteQueue } from '../journal/write-queue.js';
 import type { DataSize } from '../memory/data-size.js';
@@ -299,7 +300,9 @@ export class RecordWriter {
     const dot = newestDot(left);
     const lives = isLiveRecord(left);
     if (change === 1) this.#collections.wrote(entry, dot, lives, entry.bytes);
-    if (lives) this.#collections.add(entry, change, versionFingerprint(left), dot);
+    if (!lives) return;
+    if (change === 1) this.#collections.noteRun(entry, dot, left);
+    this.#collections.add(entry, change, versionFingerprint(left), dot, moreIn(left));
   }
 
   /** The deletion of a collection says what it has seen. The elements that are left of it do not count any more. */

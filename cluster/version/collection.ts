@@ -30,6 +30,9 @@ export type CollectionType = (typeof TYPES)[number];
 /** With this the names of a stream's entries begin. */
 export const STREAM_ENTRY = 'e';
 
+/** The names of a list's elements begin with a number of so many bytes, which goes on by one with each push. */
+export const LIST_PLACE_BYTES = 6;
+
 /** The name of the element that says where an array inserts next. The others are named by their indexes, which are lower. */
 export const ARRAY_CURSOR = '\xff'.repeat(8);
 
@@ -146,6 +149,34 @@ export function collectionClock(value: Buffer): VersionVector {
 /** How many elements an encoded collection has. */
 export function elementCount(value: Uint8Array): number {
   return readU32(value, HEADER_BYTES + value[2] * CLOCK_ENTRY_BYTES);
+}
+
+/** The greatest name in an encoded collection, and for each actor the oldest write of an element. Much faster than `decodeCollection`. */
+export function outlineOf(value: Buffer): { readonly last: string; readonly oldest: readonly Dot[] } {
+  const reader = new Reader(value);
+  reader.at = 2;
+  const oldest = reader.clock().map(([actor]) => ({ actor, counter: Number.POSITIVE_INFINITY }));
+  let [lastAt, lastEnd] = [0, 0];
+  reader.at += 4;
+  for (let left = elementCount(value); left > 0; left--) {
+    const { at } = reader;
+    const [dot, flags] = [oldest[value[at]], value[at + 9]];
+    dot.counter = Math.min(dot.counter, readU64(value, at + 1));
+    reader.at += (flags & HAS_EXPIRY) === 0 ? 10 : 18;
+    const nameAt = reader.skip();
+    if (isBefore(value, lastAt, lastEnd, nameAt, reader.at)) [lastAt, lastEnd] = [nameAt, reader.at];
+    reader.skip();
+    if ((flags & HAS_SUMS) !== 0) reader.skip();
+    if ((flags & HAS_ROW) !== 0) reader.skip();
+  }
+  return { last: binaryText(value, lastAt, lastEnd), oldest: oldest.filter(({ counter }) => Number.isFinite(counter)) };
+}
+
+/** Whether the first of two stretches of bytes comes before the other. */
+function isBefore(bytes: Buffer, from: number, end: number, otherFrom: number, otherEnd: number): boolean {
+  let [at, other] = [from, otherFrom];
+  for (; at < end && other < otherEnd; at++, other++) if (bytes[at] !== bytes[other]) return bytes[at] < bytes[other];
+  return other < otherEnd;
 }
 
 /** How many bytes of an encoded collection are its clock. */
@@ -275,10 +306,15 @@ class Reader {
     return { ...element, ...(sums && { sums }), ...(row !== undefined && { row }) };
   }
 
-  #part(): Buffer {
+  /** Passes bytes with their length. Returns where they begin. */
+  skip(): number {
     const length = this.#length();
     this.at += length;
-    return this.bytes.subarray(this.at - length, this.at);
+    return this.at - length;
+  }
+
+  #part(): Buffer {
+    return this.bytes.subarray(this.skip(), this.at);
   }
 
   #length(): number {

@@ -5,8 +5,8 @@
 
 import { getHeapStatistics } from 'node:v8';
 import { requestBytes } from '../../cluster/coordinator/changes/command.js';
-import { TOO_MANY } from '../../cluster/coordinator/collections/large-collections.js';
-import type { CommandRequest, KeyHeld, OpenKey, OpenWith } from '../../cluster/ports/commands.js';
+import { TOO_MANY } from '../../cluster/coordinator/collections/opening.js';
+import type { CommandRequest, Gap, KeyHeld, OpenKey, OpenWith } from '../../cluster/ports/commands.js';
 import { binaryText } from '../../cluster/short-bytes.js';
 import type { CollectionType, Element } from '../../cluster/version/collection.js';
 import type { Written } from '../../cluster/version/encoded.js';
@@ -215,6 +215,10 @@ class FunctionsOnKey implements OpenKey {
 
   take(changes: Changes): boolean {
     return this.#key.take(changes);
+  }
+
+  lacks(gap: Gap | undefined): void {
+    this.#key.lacks(gap);
   }
 
   elements(): readonly Element[] {

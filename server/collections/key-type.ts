@@ -1,5 +1,5 @@
 /** What a key can hold, as the functions of commands see it. */
-import type { KeyHeld } from '../../cluster/ports/commands.js';
+import type { Gap, KeyHeld } from '../../cluster/ports/commands.js';
 import {
   type CollectionType,
   collectionClock,
@@ -132,6 +132,8 @@ export interface KeyType<T> {
   copy?(open: T, elements: readonly Element[]): void;
   /** Makes elements what they are elsewhere, or were before. Not for a type that replaces others. */
   take?(open: T, changes: Changes): void;
+  /** See `OpenKey.lacks`. */
+  lacks?(open: T, gap: Gap | undefined): void;
   /** What is written, once something has changed. */
   close(open: T, held: KeyHeld, writing: Writing): Written;
 }
@@ -168,6 +170,8 @@ export interface Open {
   copy(elements: readonly Element[]): void;
   /** Makes elements what they are elsewhere, or were before. */
   take(changes: Changes): void;
+  /** See `OpenKey.lacks`. */
+  lacks?(gap: Gap | undefined): void;
 }
 
 /** `make` gets the elements in their order. `others`: see `KeyHeld`. */
@@ -195,6 +199,7 @@ export function collectionType<T extends Open>(
     each: (open) => open.each(),
     copy: (open, elements) => open.copy(elements),
     take: (open, changes) => open.take(changes),
+    lacks: (open, gap) => open.lacks?.(gap),
     close(open, { newest, seen }, { dot }) {
       const before = newest?.kind === COLLECTION ? collectionClock(newest.value) : seen;
       const clock: VersionVector = new Map(before).set(dot.actor, dot.counter);

@@ -1,15 +1,16 @@
+import type { Gap } from '../../cluster/ports/commands.js';
 import type { Element } from '../../cluster/version/collection.js';
-import { InOrder } from './in-order.js';
 import { type Changes, collectionType, type Open, type Writing } from './key-type.js';
 import { firstPlace, outerPlace, placeBetween, placesWithin, placeWithin } from './places.js';
+import { WithGap } from './with-gap.js';
 import { ITEMS_A_STEP, type Work } from './work.js';
 
 export class List implements Open {
-  readonly #elements: InOrder;
+  readonly #elements: WithGap;
   readonly #writing: Writing;
 
   constructor(elements: readonly Element[], writing: Writing) {
-    this.#elements = new InOrder(elements);
+    this.#elements = new WithGap(elements);
     this.#writing = writing;
   }
 
@@ -107,6 +108,10 @@ export class List implements Open {
 
   take(changes: Changes): void {
     this.#elements.take(changes);
+  }
+
+  lacks(gap: Gap | undefined): void {
+    this.#elements.gap = gap;
   }
 
   #writer(): number {

@@ -1,7 +1,7 @@
 /** A key while functions of commands (`key-function.ts`) use it: what it holds by now, and how to undo what they have done. */
 import { WRONG_TYPE } from '../../cluster/coordinator/changes/held.js';
 import { inParts } from '../../cluster/in-parts.js';
-import type { KeyHeld } from '../../cluster/ports/commands.js';
+import { type Gap, type KeyHeld, NotRead } from '../../cluster/ports/commands.js';
 import type { ActorId } from '../../cluster/version/actor.js';
 import {
   type CollectionType,
@@ -88,8 +88,24 @@ export class OnceOpen {
       else if (!this.#hasChanged) this.#leaveReplacing(before);
       return error;
     };
-    const error = called.run(this.#open, { args, out, nowMs, place });
-    return typeof error === 'object' ? endedLater(error, ended) : ended(error);
+    try {
+      const error = called.run(this.#open, { args, out, nowMs, place });
+      if (typeof error !== 'object') return ended(error);
+      return endedLater(error, ended, (thrown) => this.#stopped(thrown, savepoint, before, out));
+    } catch (thrown) {
+      return this.#stopped(thrown, savepoint, before, out);
+    }
+  }
+
+  /** A function that has met the gap leaves nothing behind. */
+  #stopped(thrown: unknown, savepoint: number, before: State, out: ReplyBuffer): never {
+    if (thrown instanceof NotRead) {
+      this.#takeBack(savepoint, before);
+      // A stream also forgets what it has noted and not written yet.
+      this.take(new Map());
+      out.clear();
+    }
+    throw thrown;
   }
 
   get #state(): State {
@@ -179,6 +195,10 @@ export class OnceOpen {
     if (this.#type?.take === undefined) return false;
     this.#type.take(this.#open, changes);
     return true;
+  }
+
+  lacks(gap: Gap | undefined): void {
+    this.#type?.lacks?.(this.#open, gap);
   }
 
   #takeBack(savepoint: number, state: State): void {
@@ -283,8 +303,12 @@ export class OnceOpen {
   }
 }
 
-function* endedLater<T>(work: Work<T>, ended: (result: T) => T): Work<T> {
-  return ended(yield* work);
+function* endedLater<T>(work: Work<T>, ended: (result: T) => T, stopped: (thrown: unknown) => never): Work<T> {
+  try {
+    return ended(yield* work);
+  } catch (thrown) {
+    return stopped(thrown);
+  }
 }
 
 function isLonger(elements: Iterable<Element>, bytesMax: number): boolean {

@@ -9,7 +9,8 @@
  *
  * Big-endian, as the names are compared byte by byte. An element comes before all that is below it.
  */
-const TOP_BYTES = 6;
+import { LIST_PLACE_BYTES as TOP_BYTES } from '../../cluster/version/collection.js';
+
 const BELOW_BYTES = 4;
 const WRITER_BYTES = 3;
 const TOP_MIDDLE = 2 ** 47;

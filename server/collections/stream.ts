@@ -1,6 +1,6 @@
 /** Streams: entries in the order of their ids, and groups of consumers that read them. */
+import { type Gap, NotRead } from '../../cluster/ports/commands.js';
 import type { Element } from '../../cluster/version/collection.js';
-import { InOrder } from './in-order.js';
 import { QUIET, TRIMMED } from './key-facts.js';
 import { type Changes, collectionType, type Open, type Writing } from './key-type.js';
 import { type Insertion, Producers } from './producers.js';
@@ -8,9 +8,10 @@ import { StreamCounts } from './stream-counts.js';
 import { Group } from './stream-group.js';
 import { HIGHEST_ID, LOWEST_ID } from './stream-id.js';
 import { entryId, entryValue, PART, StreamParts, splitGroupPart } from './stream-parts.js';
+import { WithGap } from './with-gap.js';
 
 export class Stream implements Open {
-  readonly #entries: InOrder;
+  readonly #entries: WithGap;
   readonly #writing: Writing;
   readonly #parts: StreamParts;
   #counts: StreamCounts;
@@ -36,7 +37,7 @@ export class Stream implements Open {
     }
     // Small ones that have merged are in no order.
     if (!isInOrder) entries.sort((a, b) => (a.name < b.name ? -1 : 1));
-    this.#entries = new InOrder(entries);
+    this.#entries = new WithGap(entries);
   }
 
   /** Of all elements. A stream without entries can exist. */
@@ -150,6 +151,7 @@ export class Stream implements Open {
 
   /** The entries behind one id, up to another one. */
   *between(start: string, end: string): Generator<Element, void> {
+    if (start >= end) return;
     for (const entry of this.#entries.from(this.countUpTo(start))) {
       if (entryId(entry) > end) return;
       yield entry;
@@ -271,7 +273,18 @@ export class Stream implements Open {
     this.#counts = new StreamCounts(this.#parts);
     const renewals = Array.from(this.#groups.values(), (group) => group.forgetNotes());
     for (const note of this.#parts.notes.values()) this.#takeNote(note);
-    for (const renew of renewals) renew(entries, (start, end) => this.between(start, end));
+    for (const renew of renewals) {
+      try {
+        renew(entries, (start, end) => this.between(start, end));
+      } catch (error) {
+        // The group looks for late entries when it needs them.
+        if (!(error instanceof NotRead)) throw error;
+      }
+    }
+  }
+
+  lacks(gap: Gap | undefined): void {
+    this.#entries.gap = gap;
   }
 
   /** Undefined: it is gone. */

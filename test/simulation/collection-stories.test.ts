@@ -1,13 +1,13 @@
 /** Staged: what becomes of collections, small and large, when nodes are away, die or bring back what is old. */
 import test from 'ava';
 import { FOLLOWED_MAX, OPENED_AT_ONCE } from '../../cluster/coordinator/collections/limits.js';
-import type { Elements } from '../../cluster/replica/elements.js';
 import { BUFFER } from '../../cluster/replica/replica.js';
 import { encodeObject } from '../../cluster/version/codec.js';
 import { newestDot } from '../../cluster/version/encoded.js';
 import { VERSION_MAX, VERSION_MIN } from '../../cluster/wire/versions.js';
 import { BUSY_MS } from './busy.js';
 import { runCommand } from './command.js';
+import { readsOf } from './element-reads.js';
 import { STRICT_ROW } from './small-cluster.js';
 import { Story } from './story.js';
 
@@ -17,18 +17,6 @@ const GONE_MS = 3_000;
 /** Longer than it takes to sweep what was deleted. */
 const LONG_MS = 15_000;
 const MANY = Array.from({ length: 700 }, (_, at) => `old${at}`);
-
-/** How many rows each read of these elements gives from now on. */
-function readsOf(elements: Elements): number[] {
-  const reads: number[] = [];
-  const read = elements.read.bind(elements);
-  elements.read = async (owner, range) => {
-    const rows = await read(owner, range);
-    reads.push(rows.length);
-    return rows;
-  };
-  return reads;
-}
 
 test.serial('a node that comes back late brings no member of a deleted set', async (t) => {
   t.timeout(BUSY_MS);

@@ -71,7 +71,8 @@ export function runCommand(
   keys.command(address, request, (failure, reply) => done(failure, wordsOf(reply?.toString() ?? '')));
 }
 
-function wordsOf(reply: string): string {
+/** A reply as its words. */
+export function wordsOf(reply: string): string {
   const lines = reply.split('\r\n').filter(Boolean);
   return lines.length === 1 ? (lines[0] ?? '') : lines.filter((line) => !/^[*$]/.test(line)).join(' ');
 }

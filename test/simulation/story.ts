@@ -47,7 +47,10 @@ export class Story {
   static async begin(
     keyspaces?: readonly KeyspaceRow[],
     nodes = NODES,
-    more: Pick<SmallClusterOptions, 'isElastic' | 'jitterUs' | 'protocolVersionMax' | 'tampering' | 'times'> = {},
+    more: Pick<
+      SmallClusterOptions,
+      'isElastic' | 'jitterUs' | 'protocolVersionMax' | 'smallElementsMax' | 'tampering' | 'times'
+    > = {},
   ): Promise<Story> {
     const small = new SmallCluster({ nodes, random: new Prng(1), ...more, ...(keyspaces && { keyspaces }) });
     await small.open();

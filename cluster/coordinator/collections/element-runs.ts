@@ -15,6 +15,7 @@ import {
   type Element,
   encodeCollection,
   encodeSeen,
+  LIST_PLACE_BYTES,
   STREAM_ENTRY,
 } from '../../version/collection.js';
 import type { Written } from '../../version/encoded.js';
@@ -150,7 +151,7 @@ export class ElementRuns {
     }
     // What a stream has beside its entries is written again and again.
     const mayJoin = ({ name }: Element): boolean => joins && (this.type === 'list' || name.startsWith(STREAM_ENTRY));
-    for (const some of together(added, mayJoin)) {
+    for (const some of together(added, mayJoin, this.type === 'list' ? areNeighbours : () => true)) {
       const [first] = some;
       const row = first.name;
       if (some.length === 1) {
@@ -199,14 +200,27 @@ export function byName(a: Element, b: Element): number {
   return a.name < b.name ? -1 : 1;
 }
 
+/** Of a list. A run with elements of both its ends would reach over all others (`census/runs.ts`). */
+function areNeighbours(a: Element, b: Element): boolean {
+  let distance = 0;
+  for (let at = 0; at < LIST_PLACE_BYTES; at++)
+    distance = distance * 256 + (b.name.charCodeAt(at) - a.name.charCodeAt(at));
+  return distance <= 1;
+}
+
 /** New elements, by the rows that they are to share. */
-function together(elements: Element[], mayJoin: (element: Element) => boolean): Element[][] {
+function together(
+  elements: Element[],
+  mayJoin: (element: Element) => boolean,
+  areNear: typeof areNeighbours,
+): Element[][] {
   const groups: Element[][] = [];
   let bytes = RUN_BYTES_MAX;
   for (const element of elements.sort(byName)) {
     const more = mayJoin(element) ? RUN_ELEMENT_BYTES + element.name.length + element.value.length : RUN_BYTES_MAX;
     bytes += more;
-    if (bytes > RUN_BYTES_MAX) {
+    const before = groups.at(-1)?.at(-1);
+    if (bytes > RUN_BYTES_MAX || (before !== undefined && !areNear(before, element))) {
       groups.push([]);
       bytes = more;
     }

@@ -2,12 +2,12 @@
  * Large collections that stay open at their lead, for the server's commands. A command works on the lead's own copy, once other replicas have
  * said that theirs is the same (`agreement.ts`).
  */
+import assert from 'node:assert/strict';
 import type { Summary } from '../../census/collections.js';
 import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
-import type { CommandRequest, KeyHeld, OpenKey, OpenWith } from '../../ports/commands.js';
+import type { CommandRequest, KeyHeld, OpenKey, OpenWith, Side } from '../../ports/commands.js';
 import { StoreError } from '../../ports/store.js';
-import type { Element as Row } from '../../replica/elements.js';
 import { type Address, elementsOf } from '../../ring/address.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../../version/codec.js';
 import { type Collection, type Element, encodeCollection } from '../../version/collection.js';
@@ -21,13 +21,16 @@ import { Agreement, isSame } from './agreement.js';
 import { CollectionWriter, knownRows } from './collection-writer.js';
 import { ElementExpiries } from './element-expiries.js';
 import { elementsIn } from './element-rows.js';
-import { byName, ElementRuns, type RowRead } from './element-runs.js';
+import { byName } from './element-runs.js';
 import { mergedInto } from './growth.js';
 import { LatelyGrown } from './lately-grown.js';
 import {
   AGREE_TRIES_MAX,
+  CHEAP_ELEMENTS_MAX,
+  END_SHARE,
   FOLLOWED_MAX,
   HUGE_SHARE,
+  MORE_TIMES,
   NAMED_MAX,
   OPENED_AT_ONCE,
   RUN_ELEMENT_BYTES,
@@ -43,14 +46,12 @@ import {
   OpenCollections,
   type RowsMade,
 } from './open-collections.js';
+import { Opening, TOO_MANY } from './opening.js';
 
 interface Joined {
   readonly open: OpenCollection;
   readonly changes: Changes;
 }
-
-/** A collection with all its elements. */
-type Filled = Pick<OpenCollection, 'key' | 'runs' | 'expiries'>;
 
 const NO_HEAD = Buffer.alloc(0);
 const UNLIKE_ANY: Summary = { count: -1, sum: 0 };
@@ -58,12 +59,7 @@ const TOO_LONG: Failure = {
   code: 'Refused',
   reason: `a collection is longer than ${TAKEN_BYTES_MAX} bytes, too long for a transaction`,
 };
-/** The collection can't be opened. Commands that name the elements that they need still work. */
-export const TOO_MANY = {
-  code: 'Refused',
-  reason: 'this key has too many elements for the memory of its node: spread them over several keys',
-} as const satisfies Failure;
-const NOT_SOON: Failure = { code: 'Overloaded', reason: 'a collection keeps changing while it is read' };
+export const NOT_SOON: Failure = { code: 'Overloaded', reason: 'a collection keeps changing while it is read' };
 
 export class LargeCollections {
   readonly #node: Coordination;
@@ -84,10 +80,10 @@ export class LargeCollections {
     this.#agreement = new Agreement(node);
   }
 
-  /** The collection as R replicas have it. Only for whoever has the key's turn. */
-  async current(address: Address, held: KeyHeld): Promise<OpenCollection | Failure> {
+  /** The collection as R replicas have it. `mayLack`: it may have a gap. Only for whoever has the key's turn. */
+  async current(address: Address, held: KeyHeld, mayLack = false): Promise<OpenCollection | Failure> {
     this.#hide(address, held);
-    return this.#agreed(address, async (own) => this.#openAs(address, held, own));
+    return this.#agreed(address, async (own) => this.#openAs(address, held, own, mayLack));
   }
 
   /**
@@ -178,7 +174,7 @@ export class LargeCollections {
     const before = this.#named.get(name);
     if (this.#named.size >= NAMED_MAX) this.#named.clear();
     const headAtMs = before?.headAtMs ?? 0;
-    const filled = { key, runs: undefined, expiries: new ElementExpiries() };
+    const filled = { key, runs: undefined, opening: undefined, expiries: new ElementExpiries() };
     const open: OpenCollection = { ...filled, ...unused(address, summary), head: NO_HEAD, headAtMs };
     this.#named.set(name, open);
     return open;
@@ -192,7 +188,7 @@ export class LargeCollections {
 
   /**
    * Takes the collection out, for a transaction of this node, with all that the lead had when it gave the key. `lead`: undefined if that is
-   * this node. Unless it `isNeeded`, one that would have to be read first stays closed.
+   * this node. Unless it `isNeeded`, one that would have to be read first stays closed. It may have a gap.
    */
   async lend(
     address: Address,
@@ -213,6 +209,7 @@ export class LargeCollections {
         address,
         held,
         elements.knownSummary(address) ?? (await elements.summary(address)),
+        true,
       );
       if (open !== undefined) this.#open.remove(address);
       return open;
@@ -262,8 +259,7 @@ export class LargeCollections {
       }
       return NOT_SOON;
     } catch (error) {
-      if (!(error instanceof StoreError)) throw error;
-      return { code: 'StoreFailed', reason: error.message };
+      return storeFailure(error);
     }
   }
 
@@ -286,9 +282,15 @@ export class LargeCollections {
   }
 
   /** The collection as the own replica has it. Undefined: that has changed since `own`. */
-  async #openAs(address: Address, held: KeyHeld, own: Summary): Promise<OpenCollection | Failure | undefined> {
+  async #openAs(
+    address: Address,
+    held: KeyHeld,
+    own: Summary,
+    mayLack: boolean,
+  ): Promise<OpenCollection | Failure | undefined> {
     const open = this.#open.get(address);
-    if (open !== undefined && (isStill(open, own, held) || (await this.#follow(address, open, held)))) {
+    const isEnough = mayLack || open?.opening?.unreadCount === 0;
+    if (open !== undefined && isEnough && (isStill(open, own, held) || (await this.#follow(address, open, held)))) {
       this.#open.used(open);
       open.key.goOn(held);
       return open;
@@ -296,18 +298,54 @@ export class LargeCollections {
     this.#open.remove(address);
     const { openWith, replica } = this.#node;
     if (openWith === undefined) return { code: 'Refused', reason: 'this node runs no commands on keys' };
-    if (own.count > this.#node.openElementsMax) return TOO_MANY;
-    const fill = (): Promise<Filled | Failure> => {
-      this.#open.makeRoom(own.count);
-      return this.#filled(address, held, own, openWith({ ...held, elements: [] }));
+    const head = held.newest?.value ?? NO_HEAD;
+    const opening = new Opening(this.#node, address, held, head, openWith({ ...held, elements: [] }));
+    const { key, runs, expiries } = opening;
+    const fresh: OpenCollection = { key, runs, expiries, opening, head, ...unused(address, own) };
+    if (!isSame(own, replica.elements.knownSummary(address))) return undefined;
+    // What is written while the rows are read is taken over afterwards.
+    replica.elements.follow(address, fresh.changed);
+    const grown = held.newest === undefined ? [] : this.grown.take(address, head, own);
+    if (grown !== undefined) opening.take(grown);
+    const ends = grown === undefined && mayLack ? opening.readEnds() : undefined;
+    const failure = grown === undefined ? await (ends ?? this.#readAll(opening, own)) : undefined;
+    if (failure !== undefined) return failure;
+    this.#open.add(fresh);
+    if (fresh.changed.size === 0 && isSame(own, replica.elements.knownSummary(address))) return fresh;
+    if (ends === undefined && (await this.#follow(address, fresh, held))) return fresh;
+    this.#open.remove(address);
+    return undefined;
+  }
+
+  async #readAll(opening: Opening, { count }: Summary): Promise<Failure | undefined> {
+    const { openElementsMax } = this.#node;
+    if (count > openElementsMax) return TOO_MANY;
+    const read = (): Promise<Failure | undefined> => {
+      this.#open.makeRoom(count);
+      return opening.readAll();
     };
-    const isHuge = own.count > this.#node.openElementsMax * HUGE_SHARE;
-    const filling = isHuge ? this.#opening.then(fill) : fill();
-    if (isHuge) this.#opening = filling.catch(() => undefined);
-    const filled = await filling;
-    if ('code' in filled) return filled;
-    const now = replica.elements.knownSummary(address);
-    return now !== undefined && isSame(now, own) ? this.#keep(address, held, filled, own) : undefined;
+    if (count <= openElementsMax * HUGE_SHARE) return read();
+    const reading = this.#opening.then(read);
+    this.#opening = reading.catch(() => undefined);
+    return reading;
+  }
+
+  /**
+   * Reads more of a list or a stream for a command that has met its gap, the more the more `often` it has. What commands have changed need not be
+   * written. Unless it resolves to undefined, the collection can't be used any more; 'changed': others have written rows that were not read.
+   */
+  async readMore(open: OpenCollection, side: Side, often: number): Promise<Failure | 'changed' | undefined> {
+    const { address, changed, opening } = open;
+    assert(opening !== undefined, 'a collection without rows has a gap');
+    const { replica, smallElementsMax } = this.#node;
+    const { isUnread } = opening;
+    const count = smallElementsMax * END_SHARE * MORE_TIMES ** often;
+    if (count >= CHEAP_ELEMENTS_MAX) this.#open.makeRoom(Math.min(count, opening.unreadCount));
+    const failure = await opening.readMore(side, count).catch(storeFailure);
+    if (failure !== undefined) return failure;
+    if (!replica.elements.isFollowed(address, changed) || [...changed].some(isUnread)) return 'changed';
+    if (this.#open.get(address) === open) this.#open.count(open);
+    return undefined;
   }
 
   /** Takes over what others have written since the collection was opened, and what has expired. False: it has to be opened anew. */
@@ -326,6 +364,8 @@ export class LargeCollections {
     const summary = replica.elements.knownSummary(address);
     const isWhole = changed.size === rows.length && replica.elements.isFollowed(address, changed);
     if (summary === undefined || !isWhole) return false;
+    // Nobody knows how many elements it had before.
+    if (open.opening !== undefined && [...changed].some(open.opening.isUnread)) return false;
     const head = decodeHead(newest.value);
     const changes = new Map<string, Element | undefined>();
     for (const [name, row] of rows) {
@@ -351,50 +391,6 @@ export class LargeCollections {
   close(address: Address): void {
     this.#open.remove(address);
     this.#agreement.ends(address);
-  }
-
-  /**
-   * Gives a key the elements that readers see, as the own replica has them. Others have their turn between. Rejects with `StoreError`.
-   */
-  async #filled(
-    address: Address,
-    { newest, nowMs, flushedUpTo }: KeyHeld,
-    own: Summary,
-    key: OpenKey,
-  ): Promise<Filled | Failure> {
-    const expiries = new ElementExpiries();
-    if (newest === undefined) return { key, runs: undefined, expiries };
-    const { openElementsMax, replica, world } = this.#node;
-    const head = decodeHead(newest.value);
-    let count = 0;
-    const runs = ElementRuns.of(head.type);
-    const some = new Map<string, Element>();
-    const take = (): void => {
-      key.take(some);
-      expiries.add(some.values());
-      some.clear();
-    };
-    const add = (row: string, read: RowRead): void => {
-      count += read.elements.length;
-      runs?.add(row, read);
-      // Of a run, a flush may have left some.
-      for (const element of read.elements) if (element.dot.counter > flushedUpTo) some.set(element.name, element);
-    };
-    const grown = this.grown.take(address, newest.value, own);
-    for (const element of grown ?? []) add(element.name, { elements: [element] });
-    for (let from = grown === undefined ? '' : undefined; from !== undefined; ) {
-      const rows: readonly Row[] = await replica.elements.read(address, { from, most: OPENED_AT_ONCE });
-      for (const { name, object } of rows) {
-        add(name, elementsIn(name, object, head, nowMs));
-        if (some.size < OPENED_AT_ONCE) continue;
-        if (count > openElementsMax) return TOO_MANY;
-        take();
-        await new Promise<void>((resolve) => void world.timers.after(0, resolve));
-      }
-      from = rows.length < OPENED_AT_ONCE ? undefined : `${rows.at(-1)?.name}\0`;
-    }
-    take();
-    return { key, runs, expiries };
   }
 
   /**
@@ -455,17 +451,18 @@ export class LargeCollections {
     const { counter, tombstone, ...sibling } = { ...newest, counter: undefined };
     return encodeObject({ clock, siblings: [{ ...sibling, tombstone, kind: COLLECTION, value }] });
   }
-
-  #keep(address: Address, held: KeyHeld, filled: Filled, summary: Summary): OpenCollection {
-    const open: OpenCollection = { ...filled, ...unused(address, summary), head: held.newest?.value ?? NO_HEAD };
-    this.#node.replica.elements.follow(address, open.changed);
-    this.#open.add(open);
-    return open;
-  }
 }
 
-function unused(address: Address, summary: Summary): Omit<OpenCollection, 'head' | 'key' | 'runs' | 'expiries'> {
+function unused(
+  address: Address,
+  summary: Summary,
+): Omit<OpenCollection, 'head' | 'key' | 'runs' | 'expiries' | 'opening'> {
   return { address, summary, headAtMs: 0, idleSinceMs: undefined, count: 0, changed: new Set() };
+}
+
+function storeFailure(error: unknown): Failure {
+  if (!(error instanceof StoreError)) throw error;
+  return { code: 'StoreFailed', reason: error.message };
 }
 
 /** Whether a row has this write, and no other beside it. */

@@ -1,5 +1,5 @@
 import type { Failure } from '../../failure.js';
-import type { OpenKey } from '../../ports/commands.js';
+import type { OpenKey, Side } from '../../ports/commands.js';
 import { whenKnown } from '../../replica/when-known.js';
 import { type Address, elementName, isElement } from '../../ring/address.js';
 import { encodeSeen } from '../../version/collection.js';
@@ -11,8 +11,9 @@ import type { Coordination } from '../coordination.js';
 import { TOO_MANY_ACTORS } from '../copies/put-refusals.js';
 import { encodeSuccessor } from '../copies/successor.js';
 import type { KeyMinting, LentKey } from '../leading/runs-turns.js';
+import { HOLD_AGAIN_MS } from '../transaction/limits.js';
 import type { ChangedKey } from '../transaction/taken.js';
-import type { LargeCollections } from './large-collections.js';
+import { type LargeCollections, NOT_SOON } from './large-collections.js';
 import { HEAD_AGAIN_MS } from './limits.js';
 import type { HeadHeld, OpenCollection } from './open-collections.js';
 
@@ -29,6 +30,10 @@ export class LentCollection implements LentKey {
   /** The names of the rows that count as written. Undefined: there are none yet. */
   #written: string[] | undefined;
   readonly #made = new Map<string, Dot>();
+  #needed: Side | 'all' | undefined;
+  #readsMore = 0;
+  /** Why more of it could not be read. */
+  #unreadable: Failure | undefined;
 
   constructor(
     node: Coordination,
@@ -55,6 +60,27 @@ export class LentCollection implements LentKey {
     const { newest } = this.#held;
     const hidden = newest === undefined ? new Map() : decodeHead(newest.value).hidden;
     return { tombstone: true, expiryMs: 0, value: encodeSeen(this.#large.writer.seen(this.#address, hidden)) };
+  }
+
+  needs(side: Side | 'all'): void {
+    if (this.#open.opening?.unreadCount !== 0) this.#needed ??= side;
+  }
+
+  get isShort(): boolean {
+    return this.#needed !== undefined;
+  }
+
+  async readMore(goesOn: () => void): Promise<Failure | undefined> {
+    const needed = this.#needed;
+    if (needed === undefined || this.#unreadable !== undefined) return this.#unreadable;
+    const working = this.#node.world.timers.every(HOLD_AGAIN_MS, goesOn);
+    const failure = await (needed === 'all'
+      ? this.#large.readMore(this.#open, 'front', Number.POSITIVE_INFINITY)
+      : this.#large.readMore(this.#open, needed, ++this.#readsMore));
+    working.stop();
+    if (failure === undefined) this.#needed = undefined;
+    this.#unreadable = failure === 'changed' ? NOT_SOON : failure;
+    return this.#unreadable;
   }
 
   async rows(hasHead: boolean): Promise<readonly ChangedKey[] | Failure> {
@@ -91,6 +117,7 @@ export class LentCollection implements LentKey {
   }
 
   giveBack(): void {
+    if (this.#needed !== undefined) return;
     if (this.#written === undefined) this.#undo();
     this.#large.giveBack(this.#address, this.#open, this.#written ?? [], this.#made);
   }

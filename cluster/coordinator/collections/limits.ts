@@ -20,6 +20,11 @@ export const OPEN_IDLE_MS = 60_000;
 export const OPEN_ELEMENT_BYTES = 200;
 /** Shorter ones are soon opened again, so they go also while they are in use. */
 export const CHEAP_ELEMENTS_MAX = 50_000;
+/** A collection with so many times as many elements as a small one may have is only read as far as commands need it. */
+export const MANY_TIMES_SMALL = 20;
+/** Of such a list or stream, this share of a small one is read at each end first. Then so many times more, each time that a command needs it. */
+export const END_SHARE = 0.25;
+export const MORE_TIMES = 4;
 /** So many rows of a collection are read for a look at some of its elements. */
 export const SAMPLE_ROWS = 32;
 /** From this share of the most open elements on, nothing is added to a list or a stream: it could not be opened any more. */

@@ -12,14 +12,11 @@ import { isHidden, waits } from '../../version/rows-ahead.js';
 import type { Coordination } from '../coordination.js';
 import { isSame } from './agreement.js';
 import { elementsIn } from './element-rows.js';
-import { SAMPLE_ROWS } from './limits.js';
-
-/** Where a collection has so many times as many elements as a small one may have, it is only opened for commands that may look at all of them. */
-const MANY = 20;
+import { MANY_TIMES_SMALL, SAMPLE_ROWS } from './limits.js';
 
 /** Whether a collection has so few elements that it is opened for every command. */
 export function isSoonRead({ smallElementsMax }: Coordination, { count }: Summary): boolean {
-  return count < smallElementsMax * MANY;
+  return count < smallElementsMax * MANY_TIMES_SMALL;
 }
 
 /** The elements that are there, and how many the collection has beside them. */

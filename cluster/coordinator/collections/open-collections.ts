@@ -11,6 +11,7 @@ import type { Coordination } from '../coordination.js';
 import type { ElementExpiries } from './element-expiries.js';
 import type { ElementRuns } from './element-runs.js';
 import { CHEAP_ELEMENTS_MAX, FULL_SHARE, OPEN_ELEMENT_BYTES, OPEN_IDLE_MS, OPEN_SHARE_MAX } from './limits.js';
+import type { Opening } from './opening.js';
 
 /** What a turn has found of the key's own row. */
 export interface HeadHeld extends KeyHeld {
@@ -30,6 +31,8 @@ export interface OpenCollection {
   readonly expiries: ElementExpiries;
   /** Of a list or a stream. */
   readonly runs: ElementRuns | undefined;
+  /** What has read its rows. Undefined: it has only the elements that commands name. */
+  readonly opening: Opening | undefined;
   /** When `tidy` first saw that nobody used it. Undefined: somebody has since. */
   idleSinceMs: number | undefined;
   /** How many elements count as open. */
@@ -126,6 +129,7 @@ export class OpenCollections {
     const count = open.runs?.size ?? Math.max(0, open.summary.count);
     this.#elements += count - open.count;
     open.count = count;
-    open.key.room = count > this.#node.openElementsMax * FULL_SHARE ? 'full' : 'enough';
+    const all = count + (open.opening?.unreadCount ?? 0);
+    open.key.room = all > this.#node.openElementsMax * FULL_SHARE ? 'full' : 'enough';
   }
 }

@@ -1,6 +1,6 @@
 /** Commands that have their turn on a large collection (`large-collections.ts`), whose elements have rows of their own. */
 import type { Failure } from '../../failure.js';
-import type { CommandRequest, KeyHeld } from '../../ports/commands.js';
+import { type CommandRequest, type KeyHeld, NotRead } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { Collection } from '../../version/collection.js';
@@ -11,9 +11,10 @@ import type { Coordination } from '../coordination.js';
 import { type Asked, AskedCommands } from '../leading/asked.js';
 import { headHeld, KeyView } from '../leading/key-view.js';
 import { besideHead } from './growth.js';
-import { type LargeCollections, TOO_MANY } from './large-collections.js';
+import type { LargeCollections } from './large-collections.js';
 import { OPENING_MS, ROWS_WRITTEN_AT_ONCE } from './limits.js';
 import type { HeadHeld, OpenCollection } from './open-collections.js';
+import { TOO_MANY } from './opening.js';
 
 /** The turn of a key that commands have. */
 interface TurnOfCommands {
@@ -89,9 +90,15 @@ async function run(
     if (!(asked instanceof AskedCommands)) continue;
     const answers: Buffer[] = [];
     for (const request of asked.requests) {
-      const answer = open.key.runInSteps(request);
-      if (!Buffer.isBuffer(answer)) turn.takesLong();
-      answers.push(Buffer.isBuffer(answer) ? answer : await answer);
+      const running = answerOf(turn, open, request, 1);
+      const answer = Buffer.isBuffer(running) ? running : await running;
+      if (!Buffer.isBuffer(answer)) {
+        large.close(address);
+        if (answer === 'changed') turn.runAgain();
+        else turn.fail(answer);
+        return;
+      }
+      answers.push(answer);
     }
     asked.answers = answers;
   }
@@ -133,6 +140,30 @@ async function run(
   turn.leave();
 }
 
+/** Runs a request, and again with more elements if it meets the gap. `often`: 1 the first time. Other results are those of `readMore`. */
+function answerOf(
+  turn: TurnOfCommands,
+  open: OpenCollection,
+  request: CommandRequest,
+  often: number,
+): Buffer | Promise<Buffer | Failure | 'changed'> {
+  const again = async (thrown: unknown): Promise<Buffer | Failure | 'changed'> => {
+    if (!(thrown instanceof NotRead)) throw thrown;
+    const limit = turn.node.world.timers.after(OPENING_MS, () => turn.takesLong());
+    const failure = await turn.large.readMore(open, thrown.side, often);
+    limit.stop();
+    return failure ?? answerOf(turn, open, request, often + 1);
+  };
+  try {
+    const answer = open.key.runInSteps(request);
+    if (Buffer.isBuffer(answer)) return answer;
+    turn.takesLong();
+    return answer.catch(again);
+  } catch (thrown) {
+    return again(thrown);
+  }
+}
+
 /** Whether the own replica still has this of the key's own row. */
 function isStill({ address, node }: TurnOfCommands, row: ObjectBytes | null): boolean {
   const now = node.replica.peek(address);
@@ -149,7 +180,7 @@ async function opened(turn: TurnOfCommands, held: HeadHeld, mayBePart: boolean):
     asked instanceof AskedCommands ? asked.requests : [],
   );
   const part = mayBePart ? await large.named(address, held, requests) : undefined;
-  let open = part ?? (await large.current(address, held));
+  let open = part ?? (await large.current(address, held, mayBePart));
   if (open === TOO_MANY && mayBePart) open = await large.part(address, held, requests);
   limit.stop();
   turn.hasOpened();

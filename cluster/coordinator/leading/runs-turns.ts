@@ -1,6 +1,6 @@
 import type { Summary } from '../../census/collections.js';
 import type { Failure } from '../../failure.js';
-import type { OpenKey } from '../../ports/commands.js';
+import type { OpenKey, Side } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { Written } from '../../version/encoded.js';
@@ -36,6 +36,12 @@ export interface LentKey {
   readonly key: OpenKey;
   /** What takes the place of the whole collection, once it is empty. */
   readonly emptied: Written;
+  /** Takes note that a command needs elements at this side of the gap of `key`, or all of them. */
+  needs(side: Side | 'all'): void;
+  /** Whether it lacks some that are needed. */
+  readonly isShort: boolean;
+  /** Reads these. `goesOn` is called now and then meanwhile. */
+  readMore(goesOn: () => void): Promise<Failure | undefined>;
   /** The rows that the transaction has changed. `hasHead`: the key's own row is written anyway. */
   rows(hasHead: boolean): Promise<readonly ChangedKey[] | Failure>;
   /** Ends the transaction's use. What it has written is read once more from the replica, as it may not get there. */

@@ -7,7 +7,7 @@
  */
 
 import type { Failure } from '../../failure.js';
-import type { CommandRequest, OpenKey } from '../../ports/commands.js';
+import { type CommandRequest, NotRead, type OpenKey } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
 import { readActor } from '../../version/actor.js';
 import { newestKind, type Written } from '../../version/encoded.js';
@@ -146,6 +146,7 @@ export class View implements Keys {
 
   openKey(address: Address, isToChange: boolean): OpenKey | undefined {
     const viewed = this.#viewed(address);
+    viewed?.lent?.needs('all');
     if (this.#lacksElements(viewed)) return undefined;
     const key = viewed?.lent?.key ?? viewed?.opened ?? (isToChange ? viewed && this.#opened(viewed) : undefined);
     if (isToChange && key !== undefined) this.#keys.changes(key.savepoint());
@@ -181,9 +182,9 @@ export class View implements Keys {
     run(this, () => done(undefined));
   }
 
-  /** Whether it is a large collection that was left closed. The transaction then runs again, with its elements. */
+  /** Whether it is a large collection that was left closed, or of which too little was read. The transaction then runs again, with more. */
   #lacksElements(viewed: ViewedKey | undefined): boolean {
-    if (viewed?.lendLater === undefined) return false;
+    if (viewed === undefined || (viewed.lendLater === undefined && viewed.lent?.isShort !== true)) return false;
     this.#miss(viewed.taken.address);
     this.isStuck = true;
     return true;
@@ -201,7 +202,16 @@ export class View implements Keys {
     const { key } = lent;
     const undo = key.savepoint();
     this.#keys.changes(undo);
-    const answer = key.run(request);
+    let answer: Buffer;
+    try {
+      answer = key.run(request);
+    } catch (thrown) {
+      if (!(thrown instanceof NotRead)) throw thrown;
+      lent.needs(thrown.side);
+      this.#lacksElements(viewed);
+      done(NOT_TAKEN, undefined);
+      return;
+    }
     const written = key.written() ?? (key.isMissing ? lent.emptied : undefined);
     if (written === undefined) {
       done(undefined, answer);

@@ -90,12 +90,15 @@ export class ViewedKeys {
     return undefined;
   }
 
-  /** Opens the large collections under these keys that were left closed. Returns why it could not. */
+  /** Opens the large collections under these keys that were left closed, or reads more of them. Returns why it could not. */
   async lendNow(addresses: readonly Address[]): Promise<Failure | undefined> {
     for (const { name } of addresses) {
       const viewed = this.#keys.get(name);
       const lend = viewed?.lendLater;
-      const failure = viewed && lend && this.#took(viewed, await lend(viewed.taken, this.mint, true), lend);
+      const failure =
+        viewed && lend
+          ? this.#took(viewed, await lend(viewed.taken, this.mint, true), lend)
+          : await viewed?.lent?.readMore(this.goesOn);
       if (failure !== undefined) return failure;
     }
     return undefined;

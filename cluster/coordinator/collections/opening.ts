@@ -1,0 +1,179 @@
+/**
+ * Reads the rows of a large collection into a key: all of them, or of a list or a stream those at both ends, and more of these later.
+ *
+ * ```
+ *   rows       │ read │ unread                        │ read           │
+ *   elements   │ here │ gap: so many, not all are here        │ here   │       a run that is unread may reach beyond the last unread row
+ * ```
+ */
+import { beyond } from '../../census/runs.js';
+import type { Failure } from '../../failure.js';
+import type { KeyHeld, OpenKey, Side } from '../../ports/commands.js';
+import type { ElementRange } from '../../replica/elements.js';
+import type { Address } from '../../ring/address.js';
+import { type Element, STREAM_ENTRY } from '../../version/collection.js';
+import { decodeHead, type LargeHead } from '../../version/large-collection.js';
+import type { Coordination } from '../coordination.js';
+import { ElementExpiries } from './element-expiries.js';
+import { elementsIn } from './element-rows.js';
+import { ElementRuns, type RowRead } from './element-runs.js';
+import { END_SHARE, MANY_TIMES_SMALL, OPENED_AT_ONCE } from './limits.js';
+
+/** The collection can't be opened. Commands that name the elements that they need still work. */
+export const TOO_MANY = {
+  code: 'Refused',
+  reason: 'this key has too many elements for the memory of its node: spread them over several keys',
+} as const satisfies Failure;
+
+const ALL = Number.POSITIVE_INFINITY;
+const BEHIND_ENTRIES = String.fromCharCode(STREAM_ENTRY.charCodeAt(0) + 1);
+
+/** Rows that nobody has read yet. */
+interface Unread {
+  from: string;
+  /** Undefined: up to the last one. */
+  to: string | undefined;
+  /** Of their elements. */
+  count: number;
+  /** See `census/runs.ts`. */
+  readonly reach: number;
+  /** How many rows an element takes on average. */
+  readonly rowShare: number;
+}
+
+/** What was read of a range. `last`: the row at which it has stopped; undefined: there are no more. */
+interface Read {
+  readonly count: number;
+  readonly last: string | undefined;
+}
+
+/** All methods that read give others their turn between, and reject with `StoreError`. After a failure the key can't be used. */
+export class Opening {
+  readonly expiries = new ElementExpiries();
+  readonly runs: ElementRuns | undefined;
+  readonly #head: LargeHead;
+  #unread: Unread | undefined;
+  /** What the key gets next. */
+  readonly #some = new Map<string, Element>();
+
+  /** `head`: the value of the key's own row. */
+  constructor(
+    private readonly node: Coordination,
+    private readonly address: Address,
+    private readonly held: Pick<KeyHeld, 'nowMs' | 'flushedUpTo'>,
+    head: Buffer,
+    readonly key: OpenKey,
+  ) {
+    this.#head = decodeHead(head);
+    this.runs = ElementRuns.of(this.#head.type);
+  }
+
+  /** How many elements the key lacks. */
+  get unreadCount(): number {
+    return this.#unread?.count ?? 0;
+  }
+
+  /** Tells whether a row is among those that are unread now. */
+  get isUnread(): (row: string) => boolean {
+    if (this.#unread === undefined) return () => false;
+    const { from, to } = this.#unread;
+    return (row) => row >= from && (to === undefined || row < to);
+  }
+
+  /** In place of reading: these are all elements, and each has a row of its own. */
+  take(elements: readonly Element[]): void {
+    for (const element of elements) this.#add(element.name, { elements: [element] });
+    this.#give();
+  }
+
+  async readAll(): Promise<Failure | undefined> {
+    return failureOf(await this.#read({ most: ALL }));
+  }
+
+  /** Undefined: it has to be read whole, or is so short that it should be. The own replica must not change until that has ended. */
+  readEnds(): Promise<Failure | undefined> | undefined {
+    const { replica, smallElementsMax } = this.node;
+    const extent = this.runs && replica.elements.extent(this.address, this.held.flushedUpTo);
+    if (extent === undefined || extent.elements < smallElementsMax * MANY_TIMES_SMALL) return undefined;
+    const { elements, rows, reach } = extent;
+    const unread: Unread = { from: '', to: undefined, count: elements, reach, rowShare: rows / elements };
+    this.#unread = unread;
+    return this.#readEnds(unread, smallElementsMax * END_SHARE);
+  }
+
+  async #readEnds(unread: Unread, count: number): Promise<Failure | undefined> {
+    if (this.#head.type === 'stream') {
+      // All that a stream has beside its entries.
+      for (const range of [{ to: STREAM_ENTRY }, { from: BEHIND_ENTRIES }]) {
+        const read = await this.#read({ ...range, most: ALL, isShown: true });
+        if ('code' in read) return read;
+        unread.count -= read.count;
+      }
+      [unread.from, unread.to] = [STREAM_ENTRY, BEHIND_ENTRIES];
+    }
+    return this.readMore('both', count);
+  }
+
+  /** Reads about so many more elements at a side of the gap. */
+  async readMore(side: Side, count: number): Promise<Failure | undefined> {
+    for (const isBack of side === 'both' ? [false, true] : [side === 'back']) {
+      const unread = this.#unread;
+      if (unread === undefined) break;
+      const { from, to, rowShare } = unread;
+      const most = count >= unread.count ? ALL : Math.ceil(count * rowShare);
+      const read = await this.#read({ from, ...(to !== undefined && { to }), isBack, isShown: true, most });
+      if ('code' in read) return read;
+      unread.count -= read.count;
+      if (read.last === undefined) this.#unread = undefined;
+      else if (isBack) unread.to = read.last;
+      else unread.from = `${read.last}\0`;
+    }
+    const unread = this.#unread;
+    // Only the rows say that there is no more.
+    if (unread !== undefined && unread.count <= 0) return this.readMore('front', ALL);
+    this.key.lacks(unread && { from: unread.from, to: beyond(unread.to ?? '', unread.reach), count: unread.count });
+    return undefined;
+  }
+
+  async #read(range: ElementRange): Promise<Read | Failure> {
+    const { openElementsMax, replica, world } = this.node;
+    let [rest, count] = [range, 0];
+    for (;;) {
+      const most = Math.min(rest.most, OPENED_AT_ONCE);
+      const rows = await replica.elements.read(this.address, { ...rest, most });
+      for (const { name, object } of rows) {
+        count += this.#add(name, elementsIn(name, object, this.#head, this.held.nowMs));
+        if (this.#some.size < OPENED_AT_ONCE) continue;
+        if ((this.runs?.size ?? count) > openElementsMax) return TOO_MANY;
+        this.#give();
+        await new Promise<void>((resolve) => void world.timers.after(0, resolve));
+      }
+      const last = rows.length < most ? undefined : rows[most - 1].name;
+      if (last === undefined || rest.most === most) {
+        this.#give();
+        return { count, last };
+      }
+      rest = { ...rest, most: rest.most - most, ...(range.isBack === true ? { to: last } : { from: `${last}\0` }) };
+    }
+  }
+
+  /** Returns how many elements the row has. */
+  #add(row: string, read: RowRead): number {
+    this.runs?.add(row, read);
+    // Of a run, a flush may have left some.
+    for (const element of read.elements) {
+      if (element.dot.counter > this.held.flushedUpTo) this.#some.set(element.name, element);
+    }
+    return read.elements.length;
+  }
+
+  #give(): void {
+    this.key.take(this.#some);
+    this.expiries.add(this.#some.values());
+    this.#some.clear();
+  }
+}
+
+function failureOf(read: Read | Failure): Failure | undefined {
+  return 'code' in read ? read : undefined;
+}
