@@ -7,6 +7,7 @@
  *   npm run chaos -- --rolling                nodes go away one after the other, for longer than deletes are remembered too
  *   npm run chaos -- --pauses                 several nodes at once stand still for a moment; no read may go back in time
  *   npm run chaos -- --elastic                nodes join, leave and are replaced besides
+ *   npm run chaos -- --leads                  one thing at a time, while clients move money, append and take locks
  *   npm run chaos -- --minutes 5 --seed 7     the faults and keys of that seed (their timing is the machine's)
  *   npm run chaos -- --keep                   keeps data and logs, and says where they are
  *
@@ -17,6 +18,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ELASTIC } from './chaos/elastic.js';
+import { LEADS } from './chaos/leads.js';
 import type { Mode } from './chaos/mode.js';
 import { PAUSES } from './chaos/pauses.js';
 import { reportOf } from './chaos/report.js';
@@ -26,7 +28,7 @@ import { faultsMode } from './chaos/schedule.js';
 import { freePorts } from './processes/ports.js';
 
 const MS_A_MINUTE = 60_000;
-const MODES = { elastic: ELASTIC, rolling: ROLLING, pauses: PAUSES };
+const MODES = { elastic: ELASTIC, rolling: ROLLING, pauses: PAUSES, leads: LEADS };
 const NODES_MIN = 3;
 const NODES_MAX = 16;
 
@@ -39,6 +41,7 @@ function readPlan() {
       elastic: { type: 'boolean', default: false },
       rolling: { type: 'boolean', default: false },
       pauses: { type: 'boolean', default: false },
+      leads: { type: 'boolean', default: false },
       'keep-disks': { type: 'boolean', default: false },
       keep: { type: 'boolean', default: false },
     },

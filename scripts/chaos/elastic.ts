@@ -16,16 +16,18 @@ const SEEDS = 2;
 const LEFT_MS = 180_000;
 const TOLD_EVERY_MS = 5000;
 
+export const CHANGES: Happenings['changes'] = [
+  { name: 'joins', isPossible: ({ fleet }) => fleet.targets.length < MEMBERS_MAX, run: join },
+  {
+    name: 'leaves',
+    isPossible: ({ fleet }) => fleet.staying.length > MEMBERS_MIN && fleet.free.length > 0,
+    run: leave,
+  },
+];
+
 const HAPPENINGS: Happenings = {
   losses: [EMPTIED, { name: 'replacements', isPossible: () => true, run: replace }],
-  changes: [
-    { name: 'joins', isPossible: ({ fleet }) => fleet.targets.length < MEMBERS_MAX, run: join },
-    {
-      name: 'leaves',
-      isPossible: ({ fleet }) => fleet.staying.length > MEMBERS_MIN && fleet.free.length > 0,
-      run: leave,
-    },
-  ],
+  changes: CHANGES,
 };
 
 export const ELASTIC: Mode = {
@@ -79,7 +81,7 @@ async function start({ fleet, prng }: Stage, args: readonly string[]): Promise<T
 }
 
 /** Waits until all leaving nodes have handed everything over and ended. */
-async function allHaveLeft({ fleet, print }: Stage): Promise<void> {
+export async function allHaveLeft({ fleet, print }: Stage): Promise<void> {
   let toldMs = performance.now();
   await waitUntil('all who leave have left', LEFT_MS, () => {
     const leaving = fleet.targets.filter(({ isLeaving }) => isLeaving).map(({ port }) => port);

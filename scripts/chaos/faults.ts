@@ -10,10 +10,12 @@ export interface Fault {
   readonly end: () => Promise<unknown>;
 }
 
+export type FaultMaker = (target: Target, others: readonly Target[], ms: number, prng: Prng) => Fault;
+
 interface FaultKind {
   /** How often it is chosen, relative to the others. */
   readonly weight: number;
-  readonly make: (target: Target, others: readonly Target[], ms: number, prng: Prng) => Fault;
+  readonly make: FaultMaker;
 }
 
 const KINDS: readonly FaultKind[] = [
@@ -36,15 +38,15 @@ export function drawFault(target: Target, others: readonly Target[], ms: number,
   throw new Error('the draw is below the sum of all weights');
 }
 
-function kill(target: Target): Fault {
+export function kill(target: Target): Fault {
   return { text: 'kill -9', begin: () => target.kill(), end: async () => target.launch() };
 }
 
-function stop(target: Target): Fault {
+export function stop(target: Target): Fault {
   return { text: 'clean stop', begin: () => target.stop(), end: async () => target.launch() };
 }
 
-function freeze({ process }: Target): Fault {
+export function freeze({ process }: Target): Fault {
   return {
     text: 'SIGSTOP',
     begin: async () => process.signal('SIGSTOP'),

@@ -4,6 +4,7 @@ import { DeadlineError, pause } from '../processes/wait.js';
 import { finalCollections, finalValues } from './final-values.js';
 import { Fleet } from './fleet.js';
 import { untilHealed } from './healing.js';
+import { LeadWorkload } from './lead-workload.js';
 import { Ledger } from './ledger.js';
 import type { Mode } from './mode.js';
 import { collectionViolations, orderViolations, violationsOf } from './verdict.js';
@@ -84,12 +85,13 @@ async function run(
   const violations: string[] = [];
   let done: ReadonlyMap<string, number> = new Map();
   let healedInMs: number | undefined;
+  const ordered = mode.hasOneLead ? new LeadWorkload(fleet.clients, tally, nowMs, prng.fork()) : undefined;
   try {
     workload.start(ports.length * LANES_A_NODE, mode.mix, prng.fork());
     done = await mode.disturb({ fleet, prng: prng.fork(), nowMs, untilMs, healed, print });
     print('the faults are over');
     const faultsOverMs = nowMs();
-    await workload.stop();
+    await Promise.all([workload.stop(), ordered?.stop()]);
     await healed();
     healedInMs = nowMs() - faultsOverMs;
   } catch (error) {
@@ -98,6 +100,7 @@ async function run(
     await workload.stop();
   } finally {
     clearInterval(progress);
+    await ordered?.stop();
   }
   await pause(FLEETING_MS);
   print(`reading ${keys().length} keys through every node`);
@@ -111,6 +114,10 @@ async function run(
     ledger,
   );
   violations.push(...collectionViolations(ledger, sets, sums));
+  if (ordered !== undefined) {
+    print(`in one order: ${Array.from(ordered.done(), ([what, count]) => `${count} ${what}`).join(', ')}`);
+    violations.push(...(await ordered.violations()));
+  }
   if (mode.readsInOrder === true) violations.push(...orderViolations(ledger));
   violations.push(...tally.strange.map((message) => `an error that no fault explains: ${message}`));
   return { tally, done, keys: keys().length, healedInMs, violations };

@@ -6,9 +6,8 @@
  * cluster has healed, and nothing else happens before it has healed again: with W = 2 an acknowledged write is on the disks of two
  * nodes when its client hears of it, and one of them may lose it. The next one may only once the write is on another again.
  */
-import type { Prng } from '../../test/simulation/prng.js';
 import { pause } from '../processes/wait.js';
-import { drawFault } from './faults.js';
+import { drawFault, type Fault } from './faults.js';
 import { type Mode, NODE_ARGS, type Stage } from './mode.js';
 import type { Target } from './target.js';
 import { ALL_KEYS } from './workload.js';
@@ -123,7 +122,8 @@ class Schedule {
     const target = prng.pick(calm);
     const others = calm.filter((other) => other !== target);
     this.#count('faults');
-    this.#keep(suffer(target, others, prng.between(FAULT_MS_MIN, FAULT_MS_MAX), prng, print));
+    const ms = prng.between(FAULT_MS_MIN, FAULT_MS_MAX);
+    this.#keep(suffer(target, drawFault(target, others, ms, prng), ms, print));
   }
 
   #keep(task: Promise<void>): void {
@@ -144,14 +144,7 @@ class Schedule {
   }
 }
 
-async function suffer(
-  target: Target,
-  others: readonly Target[],
-  ms: number,
-  prng: Prng,
-  print: (line: string) => void,
-): Promise<void> {
-  const fault = drawFault(target, others, ms, prng);
+export async function suffer(target: Target, fault: Fault, ms: number, print: (line: string) => void): Promise<void> {
   target.suffering = fault.text;
   print(`${target.port}: ${fault.text} for ${ms} ms`);
   await fault.begin();
