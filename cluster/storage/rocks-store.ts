@@ -4,6 +4,7 @@ import { RocksDatabase, Store as RocksKeys, Transaction } from '@harperfast/rock
 import type { Log } from '../ports/log.js';
 import { atEndOfTurn } from '../ports/node-timers.js';
 import { type Store, StoreError, type StoreScan, type StoreWrite } from '../ports/store.js';
+import { copyOf } from '../short-bytes.js';
 import { reasonOf } from './node-appended-files.js';
 import { DiskRoom } from './node-disk-room.js';
 import { recover } from './rocks-recovery.js';
@@ -46,6 +47,23 @@ const OPEN_DIRS = new Set<string>();
 class PlainKeys extends RocksKeys {
   override encodeKey(key: Parameters<RocksKeys['encodeKey']>[0]): ReturnType<RocksKeys['encodeKey']> {
     return key as ReturnType<RocksKeys['encodeKey']>;
+  }
+
+  /** A scan gets its rows in the binding's own memory, and copies them. Memory of their own for each key and value takes longer than all else. */
+  override getRange(...asked: Parameters<RocksKeys['getRange']>): ReturnType<RocksKeys['getRange']> {
+    this.decoderCopies = true;
+    try {
+      return super.getRange(...asked);
+    } finally {
+      this.decoderCopies = false;
+    }
+  }
+
+  override readKey: RocksKeys['readKey'] = (source, start, end = source.length) => copyOf(source, start, end);
+
+  /** One without an end was too long for that memory, and has its own. */
+  override decodeValue(value: Buffer & { readonly end?: number }): Buffer {
+    return value.end === undefined ? value : copyOf(value, 0, value.end);
   }
 }
 
@@ -135,7 +153,7 @@ export class RocksStore implements Store {
       return;
     }
     this.#begin();
-    if (this.#writing) this.#queue.push({ writes: writes.map(copyOf), sync, done });
+    if (this.#writing) this.#queue.push({ writes: writes.map(copiedWrite), sync, done });
     else void this.#write({ writes, sync, done });
   }
 
@@ -281,6 +299,6 @@ function closedError(): StoreError {
   return new StoreError('the store is closed');
 }
 
-function copyOf({ key, value }: StoreWrite): StoreWrite {
+function copiedWrite({ key, value }: StoreWrite): StoreWrite {
   return { key: Buffer.from(key), value: value && Buffer.from(value) };
 }
