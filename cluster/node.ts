@@ -590,7 +590,7 @@ export class ClusterNode {
     const texts = [this.libraries, this.users, this.configuredUsers, this.following];
     await Promise.all([this.replica, ...texts, ...this.#tasks].map((part) => part.stop()));
     await this.replica.close();
-    await this.#identity.close(this.hybridClock.furthest);
+    await this.#identity.close(this.hybridClock.furthest, this.replica.keptCounts());
   }
 
   #isMember(actor: ActorId): boolean {

@@ -16,18 +16,10 @@ import type { ActorId } from '../version/actor.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { covers, type Dot, hasSeen, type VersionVector } from '../version/object.js';
 import { isHidden, waits } from '../version/rows-ahead.js';
+import type { KeptCount } from './kept-counts.js';
+import { KEPT_COLLECTIONS_MAX, KEPT_ROWS_MIN } from './limits.js';
 import { isPlain, NotedRuns } from './runs.js';
-
-/** The elements that live and are not hidden: how many, and the sum of their names and versions. */
-export interface Summary {
-  readonly count: number;
-  readonly sum: number;
-}
-
-/** `more`: how many elements the rows have beside the first of each (`runs.ts`). */
-interface Counted extends Summary {
-  readonly more?: number;
-}
+import { type Counted, type Summary, Tally } from './tally.js';
 
 /** Of a list or a stream: the rows that live and are not hidden, their elements, and the reach of its runs (`runs.ts`). */
 export interface Extent {
@@ -60,56 +52,6 @@ interface Span {
 interface Found extends Readonly<Span> {
   readonly all: Counted | undefined;
   readonly shown: Counted;
-}
-
-/** Counts elements that live: those of a snapshot, and what has changed since. */
-class Tally {
-  /** How many elements have come to life since this was made, less those that have died. */
-  #changes = 0;
-  /** How many lived then, if `#flushes` is still right; undefined: not known. */
-  #before: number | undefined;
-  /** The sum of the elements that have come to life or died since this was made, and that of those that lived then. */
-  #sumOfChanges = 0;
-  #sumBefore = 0;
-  /** The same for `Counted.more`. */
-  #moreOfChanges = 0;
-  #moreBefore = 0;
-  /** How often the database had been flushed when that was found out. */
-  #flushes = 0;
-
-  /** `term`: of the element's sum. */
-  add(change: 1 | -1, term: number, more: number): void {
-    this.#changes += change;
-    this.#moreOfChanges += change * more;
-    this.#sumOfChanges ^= term;
-  }
-
-  /** To be called when a snapshot is made. What that calls gets what the snapshot had. */
-  snapshot(): (had: Counted, flushes: number) => void {
-    const [changesThen, sumThen, moreThen] = [this.#changes, this.#sumOfChanges, this.#moreOfChanges];
-    return ({ count, sum, more = 0 }, flushes) => {
-      this.#moreBefore = more - moreThen;
-      this.#before = count - changesThen;
-      this.#sumBefore = sum ^ sumThen;
-      this.#flushes = flushes;
-    };
-  }
-
-  /** `flushes`: how often the database was flushed. Undefined: not known. */
-  summary(flushes: number): Summary | undefined {
-    if (this.#before === undefined || this.#flushes !== flushes) return undefined;
-    return { count: this.#before + this.#changes, sum: (this.#sumBefore ^ this.#sumOfChanges) >>> 0 };
-  }
-
-  counted(flushes: number): Required<Counted> | undefined {
-    const summary = this.summary(flushes);
-    return summary && { ...summary, more: this.#moreBefore + this.#moreOfChanges };
-  }
-
-  /** As `summary`, without the sum. */
-  count(flushes: number): number | undefined {
-    return this.#before === undefined || this.#flushes !== flushes ? undefined : this.#before + this.#changes;
-  }
 }
 
 class Collection implements Span {
@@ -421,6 +363,35 @@ export class Collections {
     }
   }
 
+  /** What is known of long collections, for the next start. The store must have all rows. */
+  kept(flushedUpTo: (db: number) => number): KeptCount[] {
+    const kept: KeptCount[] = [];
+    for (const owner of this.owners()) {
+      const collection = this.#collectionOf(owner.partition, owner);
+      const { hidden, clock, oldest, first, last, ahead, runs = new NotedRuns() } = collection;
+      const [all, shown] = [collection.all, collection.shown].map((tally) => tally.counted(this.#flushesOf(owner)));
+      if (all === undefined || shown === undefined || ahead !== undefined || shown.count < KEPT_ROWS_MIN) continue;
+      const counts = { all, shown: collection.shown === collection.all ? undefined : shown };
+      const rest = { hidden, clock, oldest, first, last, reach: runs.farthest, oldestInRuns: runs.oldest };
+      if (kept.push({ owner, flushedUpTo: flushedUpTo(owner.db), ...counts, ...rest }) === KEPT_COLLECTIONS_MAX) break;
+    }
+    return kept;
+  }
+
+  /** Takes one of these, before any row has changed. */
+  recall({ owner, all, shown, hidden, clock, oldest, first, last, reach, oldestInRuns }: KeptCount): void {
+    const collection = this.#collectionOf(owner.partition, owner);
+    const flushes = this.#flushesOf(owner);
+    Object.assign(collection, { hidden, first, last, runs: new NotedRuns(reach, new Map(oldestInRuns)) });
+    for (const [actor, counter] of clock) collection.clock.set(actor, counter);
+    for (const [actor, counter] of oldest) collection.oldest.set(actor, counter);
+    collection.all.snapshot()(all, flushes);
+    if (shown === undefined) return;
+    collection.shown = new Tally();
+    collection.shown.snapshot()(shown, flushes);
+    this.#hiding.set(collection, owner.db);
+  }
+
   // As a `RecordObserver`, for the warm-up.
 
   begin(partition: Partition): void {
@@ -447,8 +418,12 @@ export class Collections {
     this.#states[partition] = COUNTED;
     for (const collection of this.#collections[partition]?.values() ?? []) {
       // Where it was flushed meanwhile, some of what was found is gone.
-      const { found, sumFound, moreFound, flushes } = collection;
+      const { all, found, sumFound, moreFound, flushes } = collection;
+      const sumBefore = all.summary(flushes)?.sum;
       collection.warmed({ count: found, sum: sumFound, more: moreFound }, flushes);
+      // The store has lost rows since they were counted.
+      const isWrong = sumBefore !== undefined && sumBefore !== all.summary(flushes)?.sum;
+      if (isWrong && collection.shown !== all) collection.shown = new Tally();
     }
   }
 

@@ -10,3 +10,7 @@ export const EXPIRY_SAMPLE_STEPS = 500;
 
 /** How often the number of keys is saved, for the next start. */
 export const COUNTS_SAVED_MS = 60_000;
+
+/** Over an orderly stop the counts of so many collections are kept, of those with at least so many rows. Others are soon counted again. */
+export const KEPT_COLLECTIONS_MAX = 10_000;
+export const KEPT_ROWS_MIN = 1_024;

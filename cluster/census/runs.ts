@@ -31,21 +31,23 @@ export function moreIn(row: ObjectBytes): number {
 
 /** It holds for all rows that were noted, also those that are gone. */
 export class NotedRuns {
-  /** Infinite: a row has had siblings, so only a reader can tell its elements. */
-  #reach = 0;
-  /** No element of a run that is shown was written before these, by actor. */
-  readonly oldest = new Map<ActorId, number>();
+  constructor(
+    /** The greatest reach. Infinite: a row has had siblings, so only a reader can tell its elements. */
+    public farthest = 0,
+    /** No element of a run that is shown was written before these, by actor. */
+    readonly oldest = new Map<ActorId, number>(),
+  ) {}
 
   /** A row that lives and is not plain. */
   note(name: string, row: ObjectBytes, isShown: boolean): void {
     if (siblingCount(row) > 1) {
-      this.#reach = Number.POSITIVE_INFINITY;
+      this.farthest = Number.POSITIVE_INFINITY;
       return;
     }
     const { last, oldest } = outlineOf(storedValue(row, siblingsOffset(row)));
     let distance = 0;
     for (let at = 0; at < NAME_BYTES; at++) distance = distance * 256 + (byteAt(last, at) - byteAt(name, at));
-    this.#reach = Math.max(this.#reach, distance);
+    this.farthest = Math.max(this.farthest, distance);
     if (!isShown) return;
     for (const { actor, counter } of oldest) {
       if (counter < (this.oldest.get(actor) ?? Number.POSITIVE_INFINITY)) this.oldest.set(actor, counter);
@@ -57,7 +59,7 @@ export class NotedRuns {
     for (const [actor, counter] of this.oldest) {
       if (counter <= flushedUpTo || isHidden(hidden, { actor, counter })) return undefined;
     }
-    return Number.isFinite(this.#reach) ? this.#reach : undefined;
+    return Number.isFinite(this.farthest) ? this.farthest : undefined;
   }
 }
 

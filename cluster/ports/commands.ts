@@ -105,6 +105,8 @@ export interface OpenWith {
   (held: KeyHeld): OpenKey;
   /** The only elements at which a request looks, beside how many there are. Undefined: it may look at all. */
   readonly namesIn?: (request: CommandRequest) => readonly string[] | undefined;
+  /** Whether a request only reads the elements that it names, and does not count any. */
+  readonly onlyLooks?: (request: CommandRequest) => boolean;
   /** Whether any few elements do for a request, beside about how many there are. */
   readonly takesSample?: (request: CommandRequest) => boolean;
   /**

@@ -1,8 +1,10 @@
 /**
  * The elements of collections that a replica holds, in their order and counted: rows of the store, and those in memory that it lacks so far.
  */
-import { type Collections, type Extent, type HiddenRows, type Summary, termOf } from '../census/collections.js';
+
+import { type Collections, type Extent, type HiddenRows, termOf } from '../census/collections.js';
 import { isPlain, moreIn } from '../census/runs.js';
+import type { Summary } from '../census/tally.js';
 import type { Entry } from '../memory/entry.js';
 import { ENTRY_OVERHEAD_BYTES } from '../memory/limits.js';
 import type { ObjectCache } from '../memory/object-cache.js';
@@ -63,6 +65,8 @@ const MARK_BYTES = 20;
 export class Elements {
   readonly #parts: Parts;
   readonly #walker: Entry;
+  /** Counts that are under way, by the name of the owner's address. */
+  readonly #counts = new Map<string, Promise<void>>();
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -108,11 +112,16 @@ export class Elements {
     for (;;) {
       const known = this.#parts.collections.summary(owner);
       if (known !== undefined) return known;
-      const restored = this.#parts.restored(owner.partition);
-      if (restored !== undefined) await restored;
-      const all = { most: Number.POSITIVE_INFINITY };
-      await this.#walk(owner, all, NEVER_MS, markOf, () => true);
+      const count = this.#counts.get(owner.name) ?? this.#count(owner).finally(() => this.#counts.delete(owner.name));
+      this.#counts.set(owner.name, count);
+      await count;
     }
+  }
+
+  async #count(owner: Address): Promise<void> {
+    const restored = this.#parts.restored(owner.partition);
+    if (restored !== undefined) await restored;
+    await this.#walk(owner, { most: Number.POSITIVE_INFINITY }, NEVER_MS, markOf, () => true);
   }
 
   /** The collections that have elements here. */

@@ -8,6 +8,7 @@
 import { Collections } from '../census/collections.js';
 import { ExpiredValues } from '../census/expired-values.js';
 import { ExpiryFigures } from '../census/expiry-figures.js';
+import { decodeKept, encodeKept } from '../census/kept-counts.js';
 import { KeyCounts, type KeyFigures } from '../census/key-counts.js';
 import { SavedCounts } from '../census/saved-counts.js';
 import type { Failure } from '../failure.js';
@@ -268,6 +269,10 @@ export class Replica {
    * what was flushed, and before `start`.
    */
   recallCounts(): Promise<void> {
+    const { left } = this.#identity;
+    for (const kept of left === undefined ? [] : decodeKept(left)) {
+      if (kept.flushedUpTo === this.flushedUpTo(kept.owner.db)) this.#collections.recall(kept);
+    }
     return this.#savedCounts.recall();
   }
 
@@ -613,6 +618,12 @@ export class Replica {
     } finally {
       this.#queue.stop();
     }
+  }
+
+  /** What the next start need not count. To be called after `close`. */
+  keptCounts(): Buffer | undefined {
+    const kept = this.#queue.dirtyEntries === 0 ? this.#collections.kept((db) => this.flushedUpTo(db)) : [];
+    return kept.length === 0 ? undefined : encodeKept(kept);
   }
 
   stats(): ReplicaStats {

@@ -7,6 +7,7 @@
  * | counter    | u64, … | a counter that was given out, at most some seconds behind the last one (`counter-mark.ts`) |
  * | born       | u64 ms | when the folder was made |
  * | alive      | u64 ms | the last sign of life: written every few seconds while the node runs, and when it meets another |
+ * | left       | u64 ms, … | what an orderly stop has left for the next start, which takes it away. Only good while `alive` has the same time: earlier versions do not know it |
  * | gap        | u64 ms, u64 ms | from when to when this node was away; of several gaps the longest that is recent |
  * | aside      | u8, u64 ms, u64 ms | there while partitions have to be settled (see `reaping/`). 1: some have data of before; 2: what is left of that is set aside. Since when the node was away, and when it found that |
  *
@@ -37,6 +38,7 @@ const KEY = {
   counter: COUNTER_KEY,
   born: metaKey('born'),
   alive: metaKey('alive'),
+  left: metaKey('left'),
   gap: metaKey('gap'),
   aside: metaKey('aside'),
 } as const;
@@ -46,6 +48,7 @@ const MARK_EVERY_US = 5_000_000;
 const ASIDE_MOVING = 1;
 const ASIDE_MOVED = 2;
 const ASIDE_BYTES = 17;
+const TIME_BYTES = 8;
 
 /** A time during which this node did not run, in ms. */
 export interface Gap {
@@ -70,6 +73,8 @@ export class Identity {
   readonly bornMs: number;
   /** The absence that other nodes should know of: the last one, or a longer one that ended recently. */
   readonly gap: Gap;
+  /** What `close` has got, if nothing has used the folder since, and nothing has to be settled. */
+  readonly left: Buffer | undefined;
 
   readonly #store: Store;
   readonly #world: IdentityWorld;
@@ -83,7 +88,7 @@ export class Identity {
   #saving: Promise<void> = Promise.resolve();
   #besideCounter: () => Omit<CounterMark, 'counter'> = () => ({ wallMs: undefined, leaps: [] });
 
-  private constructor(store: Store, world: IdentityWorld, counterFloor: number, past: Past) {
+  private constructor(store: Store, world: IdentityWorld, counterFloor: number, past: Past, left: Buffer | undefined) {
     this.#store = store;
     this.#world = world;
     this.#actor = makeActor(world.random.bytes(LIFE_BYTES), 0);
@@ -92,6 +97,7 @@ export class Identity {
     this.#marked = counterFloor;
     this.bornMs = past.bornMs;
     this.gap = past.gap;
+    this.left = left;
     this.#aside = past.aside;
   }
 
@@ -107,8 +113,10 @@ export class Identity {
     awayMaxMs = Number.POSITIVE_INFINITY,
     spanMs: SpanMs = (fromMs, toMs) => toMs - fromMs,
   ): Promise<Identity> {
-    const [partitions, mark, ...times] = await Promise.all(
-      [KEY.partitions, KEY.counter, KEY.born, KEY.alive, KEY.gap, KEY.aside].map((key) => readRow(store, key)),
+    const [partitions, mark, left, ...times] = await Promise.all(
+      [KEY.partitions, KEY.counter, KEY.left, KEY.born, KEY.alive, KEY.gap, KEY.aside].map((key) =>
+        readRow(store, key),
+      ),
     );
     if (partitions !== undefined && partitions.readUInt32LE(0) !== partitionCount) {
       throw new StoreError(
@@ -119,13 +127,17 @@ export class Identity {
     const floor = decodeMark(mark).counter;
     const nowMs = world.clock.nowMs();
     const past = recall(times, nowMs, awayMaxMs, spanMs);
-    const self = new Identity(store, world, floor, past);
+    const [, alive] = times;
+    const isLeft =
+      past.aside === undefined && left !== undefined && alive?.equals(left.subarray(0, TIME_BYTES)) === true;
+    const self = new Identity(store, world, floor, past, isLeft ? left.subarray(TIME_BYTES) : undefined);
     // One batch: that the node was away may not be forgotten once it has given a sign of life.
     const rows = [
       { key: KEY.partitions, value: u32(partitionCount) },
       { key: KEY.counter, value: mark ?? u64(floor) },
       { key: KEY.born, value: u64(past.bornMs) },
       { key: KEY.alive, value: u64(nowMs) },
+      ...(left === undefined ? [] : [{ key: KEY.left, value: undefined }]),
       { key: KEY.gap, value: Buffer.concat([u64(past.gap.fromMs), u64(past.gap.toMs)]) },
       { key: KEY.aside, value: asideValue(past.aside) },
     ];
@@ -203,12 +215,16 @@ export class Identity {
 
   /**
    * The last act of a node, after the replica has closed and no further dot will be minted. `counter` is the last one given
-   * out. Rejects with `StoreError`.
+   * out. `left` is for the next start. Rejects with `StoreError`.
    */
-  close(counter: number): Promise<void> {
+  close(counter: number, left?: Buffer): Promise<void> {
+    const alive = u64(this.#world.clock.nowMs());
     const rows = [
       { key: KEY.counter, value: encodeMark({ counter, ...this.#besideCounter() }) },
-      { key: KEY.alive, value: u64(this.#world.clock.nowMs()) },
+      { key: KEY.alive, value: alive },
+      ...(left === undefined || this.#aside !== undefined
+        ? []
+        : [{ key: KEY.left, value: Buffer.concat([alive, left]) }]),
     ];
     return writeRows(this.#store, rows, true);
   }

@@ -17,7 +17,7 @@ import { ReplyBuffer, type RespVersion } from '../resp/reply-buffer.js';
 import { BufferPool } from '../resp/reply-memory.js';
 import { TOLD } from './key-facts.js';
 import type { Changes, KeyFunction } from './key-type.js';
-import { namesLookedAt, onlyAdds } from './named-elements.js';
+import { namesLookedAt, onlyAdds, onlyLooks } from './named-elements.js';
 import { OnceOpen, type Types } from './once-open.js';
 import { MOMENT, SAMPLE } from './sample.js';
 import { joined, type Work, workNow } from './work.js';
@@ -74,6 +74,7 @@ export function openKeysWith(functions: ReadonlyMap<string, KeyFunction>): OpenW
   const open = (held: KeyHeld): OpenKey => new FunctionsOnKey(functions, types, held, out);
   return Object.assign(open, {
     namesIn: (request: CommandRequest) => namesLookedAt(readRequest(request).args),
+    onlyLooks: (request: CommandRequest) => onlyLooks(readRequest(request).args),
     takesSample: (request: CommandRequest) =>
       [SAMPLE, MOMENT].some((name) => readRequest(request).args[0]?.equals(name)),
     isMerged: (request: CommandRequest) => onlyAdds(readRequest(request).args),

@@ -2,13 +2,17 @@
 import { ARRAY_CURSOR } from '../../cluster/version/collection.js';
 import { INDEX_MAX, nameOfIndex, parseIndex } from './array-names.js';
 
-/** They look at the elements that their arguments name, and at how many there are. Some arguments are no names, which does no harm. */
+/** They read the elements that their arguments name. Some arguments are no names, which does no harm. */
+const LOOKS: ReadonlySet<string> = new Set([
+  ...['sismember', 'smismember', 'zscore', 'zmscore', 'geodist', 'geohash', 'geopos'],
+  ...['hget', 'hmget', 'hexists', 'hstrlen', 'httl', 'hpttl', 'hexpiretime', 'hpexpiretime'],
+]);
+/** The others may also write them, and look at how many there are. */
 const BY_NAME: ReadonlySet<string> = new Set([
-  ...['sadd', 'srem', 'sismember', 'smismember', 'scard'],
-  ...['hsetnx', 'hget', 'hmget', 'hdel', 'hexists', 'hlen', 'hstrlen', 'hincrby', 'hincrbyfloat'],
-  ...['hexpire', 'hpexpire', 'hexpireat', 'hpexpireat', 'hpersist', 'httl', 'hpttl', 'hexpiretime', 'hpexpiretime'],
-  ...['hgetex', 'hsetex', 'hgetdel'],
-  ...['zadd', 'zincrby', 'zrem', 'zcard', 'zscore', 'zmscore', 'geoadd', 'geodist', 'geohash', 'geopos'],
+  ...LOOKS,
+  ...['sadd', 'srem', 'scard', 'zadd', 'zincrby', 'zrem', 'zcard', 'geoadd'],
+  ...['hsetnx', 'hdel', 'hlen', 'hincrby', 'hincrbyfloat', 'hgetex', 'hsetex', 'hgetdel'],
+  ...['hexpire', 'hpexpire', 'hexpireat', 'hpexpireat', 'hpersist'],
 ]);
 /** Every other argument is a value, which may be long. */
 const PAIRS: ReadonlySet<string> = new Set(['hset', 'hmset']);
@@ -39,6 +43,11 @@ export function namesLookedAt(args: readonly Buffer[]): readonly string[] | unde
   const isOfPairs = PAIRS.has(command);
   if (!isOfPairs && !BY_NAME.has(command)) return undefined;
   return args.slice(2).flatMap((word, at) => (isOfPairs && at % 2 === 1 ? [] : [word.toString('latin1')]));
+}
+
+/** Whether a command only reads the elements that it names, and does not count any. `args`: as above. */
+export function onlyLooks(args: readonly Buffer[]): boolean {
+  return LOOKS.has(args[0]?.toString('latin1').toLowerCase() ?? '');
 }
 
 const ADDS: ReadonlySet<string> = new Set(['sadd', 'lpush', 'rpush', 'arset', 'armset', ...PAIRS]);

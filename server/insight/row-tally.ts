@@ -1,5 +1,5 @@
 /** The size of a large collection, from its rows at this node. They pass by a page at a time: the collection is not opened. */
-import type { Summary } from '../../cluster/census/collections.js';
+import type { Summary } from '../../cluster/census/tally.js';
 import { elementsIn } from '../../cluster/coordinator/collections/element-rows.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Address } from '../../cluster/ring/address.js';

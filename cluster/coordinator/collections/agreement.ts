@@ -1,6 +1,6 @@
 /** Whether other replicas have the same elements of a large collection as this node. What differs is exchanged. */
 import { ask, getFrom, putTo } from '../../background/peer-calls.js';
-import type { Summary } from '../../census/collections.js';
+import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
 import { StoreError } from '../../ports/store.js';
@@ -53,6 +53,16 @@ export class Agreement {
 
   ends({ name }: Address): void {
     this.#untilUs.delete(name);
+  }
+
+  /** Counts the elements of the own replica. Those that are asked next may have to count theirs too, and begin now. Rejects with `StoreError`. */
+  counted(address: Address): Promise<Summary> {
+    const { keyspaces, replica, routes } = this.#node;
+    const keyspace = keyspaces.ofRow(address);
+    const { targets, n } = routes.placement(address.partition, keyspace.n);
+    const others = targets.slice(0, n).filter(({ peer }) => peer?.reachable() === true);
+    for (const other of others.slice(0, keyspace.r - 1)) void summaryAt(this.#node, other, address);
+    return replica.elements.summary(address);
   }
 
   /**

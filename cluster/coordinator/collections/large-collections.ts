@@ -3,7 +3,7 @@
  * said that theirs is the same (`agreement.ts`).
  */
 import assert from 'node:assert/strict';
-import type { Summary } from '../../census/collections.js';
+import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
 import type { CommandRequest, KeyHeld, OpenKey, OpenWith, Side } from '../../ports/commands.js';
@@ -87,13 +87,14 @@ export class LargeCollections {
   }
 
   /**
-   * The collection for requests that look at few of its elements: only with these, and not kept. Undefined: it is open already, or has to be opened
-   * whole. Only for whoever has the key's turn.
+   * The collection for requests that look at few of its elements: only with these, and not kept. Undefined: it is open already, or has to be opened.
+   * `onlyReads`: nothing is written unless they do. Only for whoever has the key's turn.
    */
   async named(
     address: Address,
     held: KeyHeld,
     requests: readonly CommandRequest[],
+    onlyReads = false,
   ): Promise<OpenCollection | Failure | undefined> {
     const { openWith, replica } = this.#node;
     const known = replica.elements.knownSummary(address);
@@ -110,9 +111,27 @@ export class LargeCollections {
       if (some.length === 0) areCounted = true;
       for (const name of some) names.add(name);
     }
+    if (known === undefined && onlyReads && requests.every((request) => openWith.onlyLooks?.(request))) {
+      const uncounted = await this.#uncounted(address, held, openWith, [...names]);
+      if (uncounted !== undefined) return uncounted;
+    }
     if (this.#open.has(address) && (await this.#isSameEverywhere(address, held))) return undefined;
     const open = await this.#withNamed(address, held, openWith, names, areCounted);
     return open === 'all' ? undefined : open;
+  }
+
+  /** After a start nobody knows how many elements there are. Requests that only look at some do not wait for that. */
+  async #uncounted(
+    address: Address,
+    held: KeyHeld,
+    openWith: OpenWith,
+    names: readonly string[],
+  ): Promise<OpenCollection | undefined> {
+    const rows = names.map((name) => address.element(name));
+    if (!(await this.#agreement.ofRows(address, rows))) return undefined;
+    const named = await readNamed(this.#node, address, held, undefined, names);
+    if (typeof named !== 'object' || 'code' in named) return undefined;
+    return this.#openNamed(address, openWith({ ...held, ...named }), UNLIKE_ANY);
   }
 
   /** With some of its elements, for requests that only read. Undefined: it is open, or has so few that it should be. */
@@ -244,7 +263,7 @@ export class LargeCollections {
     return this.#soon(async () => {
       if (rows !== undefined && (await this.#agreement.ofRows(address, rows)))
         return use(await elements.summary(address));
-      const own = elements.knownSummary(address) ?? (await elements.summary(address));
+      const own = elements.knownSummary(address) ?? (await this.#agreement.counted(address));
       const failure = await this.#agreement.ofAll(address, own);
       return failure === 'changed' ? undefined : (failure ?? use(own));
     });

@@ -1,5 +1,5 @@
 /** Collections that have just become large, with their elements: whoever opens them need not read the rows. */
-import type { Summary } from '../../census/collections.js';
+import type { Summary } from '../../census/tally.js';
 import { StoreError } from '../../ports/store.js';
 import type { Address } from '../../ring/address.js';
 import type { Element } from '../../version/collection.js';

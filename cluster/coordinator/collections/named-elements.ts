@@ -1,5 +1,5 @@
 /** Reads the elements that commands name out of a large collection, so that nobody has to read a million others. */
-import type { Summary } from '../../census/collections.js';
+import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
 import { isLiveRecord } from '../../memory/record.js';
 import type { KeyHeld } from '../../ports/commands.js';
@@ -24,17 +24,17 @@ export type Named = Required<Pick<KeyHeld, 'elements' | 'others'>>;
 
 /**
  * `own`: what this node's replica has. Resolves to undefined if that has changed, and to 'all' if the collection has few elements, or has to be read
- * whole.
+ * whole. Without `own` it is taken to have others.
  */
 export async function readNamed(
   node: Coordination,
   address: Address,
   { newest, nowMs }: KeyHeld,
-  own: Summary,
+  own: Summary | undefined,
   names: readonly string[],
 ): Promise<Named | Failure | 'all' | undefined> {
   const { replica } = node;
-  if (newest === undefined || isSoonRead(node, own) || names.length > own.count) return 'all';
+  if (newest === undefined || (own !== undefined && (isSoonRead(node, own) || names.length > own.count))) return 'all';
   const head = decodeHead(newest.value);
   // No client knows names of their elements.
   if (head.type === 'list' || head.type === 'stream') return 'all';
@@ -46,10 +46,9 @@ export async function readNamed(
   const addresses = rows.map(([, row]) => row);
   const failure = await new Promise<Failure | undefined>((resolve) => whenKnown(replica, addresses, resolve));
   if (failure !== undefined) return failure;
-  const now = replica.elements.knownSummary(address);
-  if (now === undefined || !isSame(now, own)) return undefined;
+  if (own !== undefined && !isSame(own, replica.elements.knownSummary(address))) return undefined;
   const elements: Element[] = [];
-  let others = own.count;
+  let others = own?.count ?? names.length + 1;
   for (const [name, row] of rows) {
     const object = replica.peek(row);
     if (object === undefined) return undefined;

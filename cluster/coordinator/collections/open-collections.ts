@@ -1,5 +1,5 @@
 /** Which large collections are open at this node, and which of them are closed when memory is short. */
-import type { Summary } from '../../census/collections.js';
+import type { Summary } from '../../census/tally.js';
 import type { KeyHeld, OpenKey } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';

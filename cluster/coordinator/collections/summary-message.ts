@@ -11,7 +11,7 @@
  *   owner     db u8 | slot u16 | key               name, from, key: length u32 and that many bytes
  * ```
  */
-import type { Summary } from '../../census/collections.js';
+import type { Summary } from '../../census/tally.js';
 import { Address, DB_COUNT } from '../../ring/address.js';
 import { partitionOf, SLOT_COUNT, type Slot, slotsOf } from '../../ring/slots.js';
 import { FieldReader, FieldWriter, MalformedFields } from '../../wire/byte-fields.js';

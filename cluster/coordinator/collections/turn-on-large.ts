@@ -75,7 +75,7 @@ async function run(
 ): Promise<void> {
   const { address, large, node } = turn;
   const found = ready?.found ?? { object: Buffer.from(objectAlone(object)), held };
-  const rows = ready ?? (await opened(turn, held, beside?.small === undefined));
+  const rows = ready ?? (await opened(turn, held, beside));
   if ('code' in rows) {
     turn.fail(rows);
     return;
@@ -172,14 +172,20 @@ function isStill({ address, node }: TurnOfCommands, row: ObjectBytes | null): bo
   return row === null || now === null ? now === row : sameObject(now, row);
 }
 
-/** Opens the collection. If that takes long, other nodes do not wait for it, but ask again. `mayBePart`: only what the requests name is needed. */
-async function opened(turn: TurnOfCommands, held: HeadHeld, mayBePart: boolean): Promise<OpenCollection | Failure> {
+/** Opens the collection. If that takes long, other nodes do not wait for it, but ask again. */
+async function opened(
+  turn: TurnOfCommands,
+  held: HeadHeld,
+  beside: Beside | undefined,
+): Promise<OpenCollection | Failure> {
   const { address, large, node } = turn;
+  // To take over a small one needs all elements.
+  const mayBePart = beside?.small === undefined;
   const limit = node.world.timers.after(OPENING_MS, () => turn.isOpening());
   const requests = turn.asked.flatMap((asked): readonly CommandRequest[] =>
     asked instanceof AskedCommands ? asked.requests : [],
   );
-  const part = mayBePart ? await large.named(address, held, requests) : undefined;
+  const part = mayBePart ? await large.named(address, held, requests, beside?.isAlone) : undefined;
   let open = part ?? (await large.current(address, held, mayBePart));
   if (open === TOO_MANY && mayBePart) open = await large.part(address, held, requests);
   limit.stop();

@@ -1,4 +1,4 @@
-import type { Summary } from '../../census/collections.js';
+import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
 import type { OpenKey, Side } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';

@@ -4,7 +4,7 @@
  */
 
 import assert from 'node:assert/strict';
-import type { Summary } from '../../census/collections.js';
+import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
 import { type Address, isElement } from '../../ring/address.js';
 import { readActor } from '../../version/actor.js';

@@ -2,7 +2,7 @@
  * The keys that one transaction takes at their lead: it enters their lines one after the other, reads them when its turn has come, and leaves the
  * lines at its end.
  */
-import type { Summary } from '../../census/collections.js';
+import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';

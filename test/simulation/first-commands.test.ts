@@ -1,0 +1,170 @@
+/** What the first commands on a long collection have to read after a start. */
+import test from 'ava';
+import { BUFFER } from '../../cluster/replica/replica.js';
+import { STORAGE_KIND, storageKey } from '../../cluster/storage/layout.js';
+import type { MemoryStore } from '../../cluster/storage/memory-store.js';
+import type { ActorId } from '../../cluster/version/actor.js';
+import { encodeObject } from '../../cluster/version/codec.js';
+import { BUSY_MS } from './busy.js';
+import { readsOf } from './element-reads.js';
+import type { Machine } from './machine.js';
+import { DB } from './row-name.js';
+import { STRICT_ROW } from './small-cluster.js';
+import { Story } from './story.js';
+
+const SECOND_MS = 1_000;
+const GONE_MS = 3_000;
+const COUNT = 1_500;
+/** So long that no two share a row. */
+const LONG = '.'.repeat(900);
+const MEMBERS = Array.from({ length: COUNT }, (_, at) => `m${at}`);
+
+/** Disks on which scans of many rows can be held up: those of the warm-up, and of whoever counts a collection. */
+class Disks {
+  isHeldUp = false;
+  /** Of elements. */
+  scans = 0;
+  readonly #waiting: (() => void)[] = [];
+
+  readonly store = (_machine: Machine, store: MemoryStore): MemoryStore => {
+    const scan = store.scan.bind(store);
+    store.scan = (from, to, isBack) => {
+      const rows = scan(from, to, isBack);
+      const isOfData = from[0] === STORAGE_KIND.data;
+      if (isOfData && from.includes('key')) this.scans++;
+      const next = async (count: number) => {
+        if (this.isHeldUp && isOfData && count > 100) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+        return rows.next(count);
+      };
+      return { next, close: () => rows.close() };
+    };
+    return store;
+  };
+
+  goOn(): void {
+    this.isHeldUp = false;
+    for (const resolve of this.#waiting.splice(0)) resolve();
+  }
+}
+
+async function begin(): Promise<{ story: Story; disks: Disks; key: string; lead: Machine }> {
+  const disks = new Disks();
+  const story = await Story.begin([STRICT_ROW], 3, { smallElementsMax: 8, tampering: { store: disks.store } });
+  const [key, lead] = story.key('key');
+  return { story, disks, key, lead };
+}
+
+async function stopAll(story: Story): Promise<void> {
+  let running = story.machines.length;
+  for (const machine of story.machines) machine.stop(() => running--);
+  await story.until('all have stopped', () => running === 0);
+}
+
+async function startAll(story: Story): Promise<void> {
+  for (const machine of story.machines) machine.start();
+  await story.pass(GONE_MS);
+}
+
+async function killAll(story: Story): Promise<void> {
+  await story.pass(10 * SECOND_MS);
+  for (const machine of story.machines) machine.crash('process');
+}
+
+test.serial('after an orderly stop nobody counts a long collection before its first commands', async (t) => {
+  t.timeout(BUSY_MS);
+  const { story, disks, key, lead } = await begin();
+  const list = story.keyLedBy(lead, 'key');
+  await story.run(lead, 'sadd', key, ...MEMBERS.map((member) => `gone ${member}`));
+  await story.run(lead, 'del', key);
+  await story.run(lead, 'sadd', key, ...MEMBERS);
+  await story.run(lead, 'rpush', list, ...MEMBERS.map((member) => member + LONG), 'in', 'one', 'row');
+  await story.run(lead, 'rpush', list, 'last', 'ones');
+  await story.pass(SECOND_MS);
+  await stopAll(story);
+  disks.isHeldUp = true;
+  await startAll(story);
+  t.is(await story.run(lead, 'sadd', key, 'new', 'm1'), ':1');
+  t.is(await story.run(lead, 'scard', key), `:${COUNT + 1}`);
+  t.is(await story.run(lead, 'llen', list), `:${COUNT + 5}`);
+  t.is(await story.run(lead, 'rpop', list, '3'), 'ones last row');
+  t.is(await story.run(lead, 'del', key), ':1');
+  t.is(await story.run(lead, 'sadd', key, ...MEMBERS.slice(0, 20)), ':20');
+  disks.goOn();
+  await story.pass(GONE_MS);
+  t.is((await story.run(lead, 'smembers', key)).split(' ').length, 20);
+  t.is(await story.run(lead, 'llen', list), `:${COUNT + 2}`);
+});
+
+for (const isOlder of [false, true]) {
+  const who = isOlder ? 'a version that does not know them' : 'a node that was killed';
+  test.serial(`counts of an orderly stop are not used once ${who} has had the folder`, async (t) => {
+    t.timeout(BUSY_MS);
+    const { story, disks, key, lead } = await begin();
+    await story.run(lead, 'sadd', key, ...MEMBERS);
+    await story.pass(SECOND_MS);
+    await stopAll(story);
+    const name = storageKey(STORAGE_KIND.meta, 0, 0, 'left').toString('latin1');
+    const left = story.machines.map(({ disk }) => disk?.rows.get(name));
+    t.false(left.includes(undefined));
+    await startAll(story);
+    t.is(await story.run(lead, 'sadd', key, 'new'), ':1');
+    await killAll(story);
+    for (const [at, { disk }] of isOlder ? story.machines.entries() : []) disk?.rows.set(name, left[at] as Buffer);
+    disks.isHeldUp = true;
+    await startAll(story);
+    const asked = story.command(lead, 'scard', key);
+    await story.pass(100);
+    disks.goOn();
+    await story.until('the answer', () => asked.answer !== undefined);
+    t.is(asked.answer, `:${COUNT + 1}`);
+  });
+}
+
+test.serial('after a crash a look at a member does not wait for the count, and each node counts once', async (t) => {
+  t.timeout(BUSY_MS);
+  const { story, disks, key, lead } = await begin();
+  await story.run(lead, 'sadd', key, ...MEMBERS);
+  await killAll(story);
+  disks.isHeldUp = true;
+  await startAll(story);
+  disks.scans = 0;
+  t.is(await story.run(lead, 'smismember', key, 'm7', 'none'), ':1 :0');
+  t.is(disks.scans, 0);
+  const asked = story.command(lead, 'scard', key);
+  await story.pass(100);
+  t.is(disks.scans, 2, 'the lead and another replica count at the same time');
+  const owner = lead.node?.openSession().addressOf(DB, Buffer.from(key));
+  const counting = owner && lead.node?.replica.elements.count(owner);
+  await story.pass(100);
+  t.is(disks.scans, 2);
+  disks.goOn();
+  await story.until('the answer', () => asked.answer !== undefined);
+  t.is(asked.answer, `:${COUNT}`);
+  t.is(await counting, COUNT);
+});
+
+test.serial('a row that comes while a collection is opened does not have it read again', async (t) => {
+  t.timeout(BUSY_MS);
+  const { story, disks, key, lead } = await begin();
+  await story.run(lead, 'sadd', key, ...MEMBERS);
+  await story.pass(SECOND_MS);
+  await stopAll(story);
+  await startAll(story);
+  const { node } = lead;
+  if (node === undefined) return t.fail('the lead is not open');
+  const reads = readsOf(node.replica.elements);
+  disks.isHeldUp = true;
+  const asked = story.command(lead, 'smembers', key);
+  await story.pass(100);
+  const dot = { actor: '0a'.repeat(8) as ActorId, counter: node.hybridClock.next() };
+  const siblings = [{ dot, tombstone: false, expiryMs: 0, value: Buffer.alloc(0) }];
+  const row = node.openSession().addressOf(DB, Buffer.from(key)).element('late');
+  node.replica.merge(row, encodeObject({ clock: new Map([[dot.actor, dot.counter]]), siblings }), BUFFER, {
+    stored: () => undefined,
+  });
+  await story.pass(100);
+  disks.goOn();
+  await story.until('the answer', () => asked.answer !== undefined);
+  t.deepEqual(asked.answer?.split(' ').sort(), [...MEMBERS, 'late'].sort());
+  t.deepEqual(reads, [COUNT]);
+});
