@@ -27,6 +27,9 @@ export class KeyIndex {
   readonly #entries: EntryTable;
   readonly #hash: KeyHash;
   readonly #parts = Array.from({ length: PARTS }, () => new Part());
+  /** A key that is not here is looked for, then in the filter, and then it is added: all by its hash. */
+  #hashed: Address | undefined;
+  #lastHash = 0;
 
   /** @param secret prevents clients from guessing the hashes. */
   constructor(entries: EntryTable, secret: string) {
@@ -79,8 +82,12 @@ export class KeyIndex {
   }
 
   /** The same hash, from an address. */
-  hashOfAddress({ db, key }: Address): number {
-    return this.#hash.of(key) ^ db;
+  hashOfAddress(address: Address): number {
+    if (address !== this.#hashed) {
+      this.#hashed = address;
+      this.#lastHash = this.#hash.of(address.key) ^ address.db;
+    }
+    return this.#lastHash;
   }
 
   /** Reads the slot where a hash would be found first. */
