@@ -1,4 +1,4 @@
-/** Staged: a deleted collection stays deleted, however many have written it. */
+/** Staged: a deleted collection stays deleted, however many have written it. A pop takes one element, whoever dies. */
 import test from 'ava';
 import { BUSY_MS } from './busy.js';
 import { Story } from './story.js';
@@ -39,5 +39,27 @@ for (const [size, count] of [
     t.is(await story.run(late, 'sadd', key, 'new'), ':1');
     await story.pass(LONG_MS);
     for (const machine of story.machines) t.is(await story.run(machine, 'smembers', key), 'new', machine.host);
+  });
+}
+
+for (const [size, count] of [
+  ['small', 10],
+  ['large', 700],
+] as const) {
+  test.serial(`a pop of a ${size} list whose lead dies before it answers takes no second element`, async (t) => {
+    t.timeout(BUSY_MS);
+    const story = await Story.begin();
+    const [key, lead, second, third] = story.key();
+    const asking = story.another(lead, second, third);
+    await story.run(lead, 'rpush', key, ...Array.from({ length: count }, (_, at) => `job${at}`));
+    await story.pass(GONE_MS);
+    story.delay(lead, asking, 500);
+    const popped = story.command(asking, 'lpop', key);
+    await story.pass(100);
+    lead.crash('power');
+    await story.until('the answer', () => popped.answer !== undefined);
+    t.is(popped.answer, 'OutcomeUnknown');
+    await story.pass(GONE_MS);
+    t.is(await story.run(asking, 'lpop', key), 'job1');
   });
 }
