@@ -45,6 +45,10 @@ export interface LongKeyRow {
   readonly repeats?: boolean;
   /** What happens to the cluster before. */
   readonly after?: 'restart' | 'death';
+  /** Our nodes are not sent the words: `cartwheel export` reads them. */
+  readonly exports?: boolean;
+  /** The memory that comes back after it is measured too. */
+  readonly frees?: boolean;
   /** What brings the key back. */
   readonly undo?: Words;
 }
@@ -70,6 +74,7 @@ export const LONG_KEY_ROWS: readonly LongKeyRow[] = [
   row('inter', ['zset'], `ZINTER 2 ${KEY} ${SMALL}`, QUICK),
   row('inter', ['set'], `SINTER ${KEY} ${SMALL}`, QUICK),
   row('dump', KIND_NAMES, `DUMP ${KEY}`),
+  row('export', THREE, 'cartwheel export', { words: () => ['SAVE'], exports: true }),
   row('restore', KIND_NAMES, `RESTORE ${TARGET} 0 …`, {
     words: async (_size, ask) => ['RESTORE', TARGET, '0', (await ask(['DUMP', KEY])) as Buffer],
   }),
@@ -85,7 +90,7 @@ export const LONG_KEY_ROWS: readonly LongKeyRow[] = [
   row('death', ['hash'], `HGET ${KEY} member:1`, BEREFT),
   row('death', ['zset'], `ZRANK ${KEY} member:1`, BEREFT),
   row('ltrim', ['list'], `LTRIM ${KEY} to half`, { words: (size) => ['LTRIM', KEY, '0', `${Math.floor(size / 2)}`] }),
-  row('unlink', ['hash'], `UNLINK ${KEY}`),
+  row('unlink', ['hash'], `UNLINK ${KEY}`, { frees: true }),
   row('del', ['zset'], `DEL ${KEY}`),
 ];
 

@@ -1,4 +1,5 @@
 /** What commands cost on a key with many elements, beside `redis-server`, and how long other clients wait meanwhile. */
+import { execFile } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeClient } from '../../server/dump-files/node-client.js';
@@ -8,6 +9,7 @@ import { ask, infoField } from '../processes/ask.js';
 import { cpuTimeUs } from '../processes/cpu-time.js';
 import { localNodes, startAll } from '../processes/local-nodes.js';
 import type { NodeProcess } from '../processes/node-process.js';
+import { NODE_PROGRAM } from '../processes/node-start.js';
 import { freePorts } from '../processes/ports.js';
 import { RedisServer } from '../processes/redis-server.js';
 import { pause, waitUntil } from '../processes/wait.js';
@@ -23,6 +25,7 @@ import {
   TARGET,
   type Words,
 } from './long-key-rows.js';
+import { type MemoryBack, memoryBackText, watchMemory } from './memory-back.js';
 import type { Wishes } from './wishes.js';
 
 const READY_MS = 300_000;
@@ -47,11 +50,18 @@ export interface LongKeyCost {
   readonly others: Waits;
   /** The error that the command got. */
   readonly fault: string | undefined;
+  readonly memory: MemoryBack | undefined;
+}
+
+interface Timed {
+  readonly ms: number;
+  readonly fault: string | undefined;
 }
 
 interface Servers {
   readonly nodes: readonly NodeProcess[];
   readonly redis: RedisServer;
+  readonly folder: string;
 }
 
 export async function measureLongKeys(folder: string, wishes: Wishes, progress: Progress): Promise<LongKeyCost[]> {
@@ -90,7 +100,7 @@ async function withServers(folder: string, wishes: Wishes, use: (servers: Server
   };
   process.once('exit', stop);
   await Promise.all([redis.ready(READY_MS), startAll(nodes, READY_MS)]);
-  await use({ nodes, redis });
+  await use({ nodes, redis, folder: own });
   redis.kill();
   await Promise.all(nodes.map((node) => node.kill()));
   process.off('exit', stop);
@@ -114,7 +124,7 @@ async function fill(port: number, kind: KindName, size: number): Promise<void> {
 }
 
 async function measureRow(
-  { nodes, redis }: Servers,
+  { nodes, redis, folder }: Servers,
   row: LongKeyRow,
   kind: KindName,
   size: number,
@@ -131,25 +141,36 @@ async function measureRow(
   const dead = row.after === 'death' ? await killLead(nodes) : undefined;
   const living = nodes.filter((node) => node !== dead);
   const client = await clientOf(living[0].port);
+  const memoryBack = row.frees === true ? await watchMemory(living[0].port) : undefined;
   const endBystanders = await beginBystanders(living.map(({ port }) => port));
   const beforeMs = cpuMsOf(living);
-  const { ms: firstMs, fault } = await timed(client, words);
+  const { ms: firstMs, fault } = await (row.exports === true ? timedExport(living[0], folder) : timed(client, words));
   const afterMs = cpuMsOf(living);
   const againMs = await medianMs(client, row, words);
   const others = await endBystanders();
+  const memory = await memoryBack?.();
   await tidy(client, row);
   if (dead !== undefined) {
     void dead.launch();
     await Promise.all(nodes.map((node) => node.ready(nodes.length - 1, READY_MS)));
   }
   const cpuMs = beforeMs === undefined || afterMs === undefined ? undefined : afterMs - beforeMs;
-  return { title: row.title, kind, elements: size, firstMs, againMs, cpuMs, redisMs, others, fault };
+  return { title: row.title, kind, elements: size, firstMs, againMs, cpuMs, redisMs, others, fault, memory };
 }
 
-async function timed(client: NodeClient, words: Words): Promise<{ ms: number; fault: string | undefined }> {
+async function timed(client: NodeClient, words: Words): Promise<Timed> {
   const beganMs = performance.now();
   const reply = await client.ask(...words);
   return { ms: performance.now() - beganMs, fault: reply instanceof Error ? reply.message : undefined };
+}
+
+/** With the start of the program. */
+function timedExport({ port }: NodeProcess, folder: string): Promise<Timed> {
+  const beganMs = performance.now();
+  const words = [NODE_PROGRAM, 'export', join(folder, 'exported.rdb'), '--port', `${port}`];
+  return new Promise((resolve) => {
+    execFile(process.execPath, words, (error) => resolve({ ms: performance.now() - beganMs, fault: error?.message }));
+  });
 }
 
 async function medianMs(client: NodeClient, { repeats }: LongKeyRow, words: Words): Promise<number | undefined> {
@@ -237,7 +258,10 @@ export function longKeysTable(costs: readonly LongKeyCost[]): string {
   const faults = ordered.flatMap(({ title, kind, elements, fault }) =>
     fault === undefined ? [] : [`${title}, ${kind} of ${elements}: ${fault}`],
   );
-  return [textTable(header, rows), ...faults].join('\n');
+  const memories = ordered.flatMap(({ title, kind, elements, memory }) =>
+    memory === undefined ? [] : [`${title}, ${kind} of ${elements}: ${memoryBackText(memory)}`],
+  );
+  return [textTable(header, rows), ...memories, ...faults].join('\n');
 }
 
 function msText(ms: number | undefined): string {
