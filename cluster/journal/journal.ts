@@ -171,14 +171,14 @@ export class Journal {
     return bytes;
   }
 
-  /** Has the next record of the entry journaled, however long it is, and however full the journal. */
+  /** Has the next record of the entry journaled, however long it is, and however full the journal. Not one that `passes`. */
   claim(entry: Entry): void {
-    if (entry.generation === SETTLED) this.#enlist(entry, this.#taking());
+    if (entry.generation === SETTLED && !entry.passes) this.#enlist(entry, this.#taking());
   }
 
   /**
    * Adds the present records of the entries `ids`, from index `from` on, to the journal row that is being written. This
-   * may take several turns. Long records, and all records if the journal is full, go to their own rows in `writes`,
+   * may take several turns. Long records, those that pass, and all if the journal is full, go to their own rows in `writes`,
    * which are valid in this turn.
    */
   append(ids: readonly number[], from: number, writes: StoreWrite[], nowUs: number): void {
@@ -189,7 +189,7 @@ export class Journal {
       if ((place - from) % NEAR_RECORDS_MAX === 0)
         this.#seen ^= this.#entries.bringNear(ids, place, Math.min(place + NEAR_RECORDS_MAX, ids.length));
       this.#entries.moveTo(ids[place], entry);
-      if (entry.generation === SETTLED && (!entry.hasRecord || entry.recordBytes > longest)) {
+      if (entry.generation === SETTLED && (!entry.hasRecord || entry.passes || entry.recordBytes > longest)) {
         writes.push(ownRow(entry));
         continue;
       }

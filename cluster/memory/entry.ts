@@ -56,6 +56,7 @@ const IN_FLUSH_LIST = 1 << 8;
 export const TAKEN = 1 << 9;
 const EXPIRES = 1 << 10;
 const WAS_DEAD = 1 << 11;
+const PASSES = 1 << 12;
 /** The bits above all flags. */
 const USAGE_SHIFT = 16;
 const FLAGS_MASK = (1 << USAGE_SHIFT) - 1;
@@ -67,6 +68,8 @@ const FLAGS_MASK = (1 << USAGE_SHIFT) - 1;
  * is on its way to the store (`flyingVersion`).
  */
 export class Entry implements ObservedKey {
+  private knownKey: string | undefined = undefined;
+
   constructor(
     public id: number,
     private row: Int32Array,
@@ -79,6 +82,7 @@ export class Entry implements ObservedKey {
     this.id = id;
     this.row = row;
     this.from = from;
+    this.knownKey = undefined;
   }
 
   get partition(): Partition {
@@ -89,16 +93,17 @@ export class Entry implements ObservedKey {
     return this.row[this.from + PLACE] >>> 16;
   }
 
-  /** Made anew at each call, as the key is. */
+  /** Made anew at each call. */
   get address(): Address {
     return new Address(this.partition, this.db, this.key);
   }
 
-  /** A binary string, made anew at each call. */
+  /** A binary string, made when it is first asked for. */
   get key(): string {
     const { row, from } = this;
     const at = row[from + AT];
-    return this.memory.bytesOf(row[from + SLAB]).toString('latin1', at, at + row[from + KEY_BYTES]);
+    this.knownKey ??= this.memory.bytesOf(row[from + SLAB]).toString('latin1', at, at + row[from + KEY_BYTES]);
+    return this.knownKey;
   }
 
   /** The hash by which the key is found. */
@@ -145,7 +150,7 @@ export class Entry implements ObservedKey {
 
   /** Belongs to an earlier record. */
   set standing(standing: Liveness) {
-    this.row[this.from + FLAGS] = (this.row[this.from + FLAGS] & ~(STANDING | WAS_DEAD)) | standing;
+    this.row[this.from + FLAGS] = (this.row[this.from + FLAGS] & ~(STANDING | WAS_DEAD | PASSES)) | standing;
   }
 
   /** When the first of its values expires, in whole seconds and at most in 2106. 0: never. */
@@ -165,6 +170,15 @@ export class Entry implements ObservedKey {
 
   set wasDead(is: boolean) {
     this.mark(WAS_DEAD, is);
+  }
+
+  /** Marks that the present record goes straight to its own row, and then leaves memory: see `replica/lots.ts`. */
+  get passes(): boolean {
+    return this.is(PASSES);
+  }
+
+  set passes(is: boolean) {
+    this.mark(PASSES, is);
   }
 
   /** When or how often the key was used: 16 bits that `Usage` reads. */

@@ -24,6 +24,9 @@ export const UNSETTLED_A_PART = 1_024;
 export const ELEMENTS_AT_ONCE_MIN = 16;
 /** Of a range that has more elements which the store lacks, so many are looked at in one turn. */
 export const UNSETTLED_ELEMENTS_MAX = 4_096;
+/** So many rows that are written together are a lot, if their collection has so many. */
+export const LOT_ROWS_MIN = 64;
+export const LOT_COLLECTION_MIN = 8_192;
 /** More than the time between two looks at the clock: a value that expires later can't have expired. */
 export const SOON_MS = 3_000;
 assert(JOURNAL_SHARE_MAX < HELD_FAST_SHARE_MAX && HELD_FAST_SHARE_MAX < DIRTY_SHARE_MAX);

@@ -12,6 +12,7 @@ import { COPIED_SHORT_MAX } from '../memory/limits.js';
 import type { ObjectCache } from '../memory/object-cache.js';
 import { DEAD, EXPIRING, fillNote, isLiveRecord, RECORD_NOTE_BYTES, renewNote } from '../memory/record.js';
 import type { RecordObserver } from '../memory/record-observer.js';
+import type { Space } from '../memory/space.js';
 import { BUFFER, type Durability, PENDING, STORED, type StoreAnswer, type WriteWaiter } from '../memory/waiters.js';
 import type { Clock } from '../ports/clock.js';
 import { type Address, isElement, type KeyMark, type RowMark } from '../ring/address.js';
@@ -35,6 +36,7 @@ import { firstExpiryMs, withoutExpired } from '../version/expired.js';
 import type { RowGroup } from '../version/row-group.js';
 import { copyShort } from '../version/words.js';
 import { HELD_FAST_SHARE_MAX } from './limits.js';
+import { isLot } from './lots.js';
 import type { Watermarks } from './watermarks.js';
 
 /** With `BUFFER` a write is acknowledged before the store has it. */
@@ -59,6 +61,7 @@ export interface RecordKeepers {
   readonly counts: KeyCounts;
   readonly collections: Collections;
   readonly size: DataSize;
+  readonly space: Space;
   readonly expiry: ExpiryFigures;
   readonly journal: Journal;
   readonly queue: WriteQueue;
@@ -66,6 +69,7 @@ export interface RecordKeepers {
 
 /** Replaces records: in memory at once, and in the store as the durability asks. */
 export class RecordWriter {
+  readonly #keepers: RecordKeepers;
   readonly #clock: Clock;
   readonly #identity: Identity;
   readonly #observer: RecordObserver;
@@ -84,6 +88,7 @@ export class RecordWriter {
   readonly #hearers = new Map<string, KeyWritten>();
 
   constructor(keepers: RecordKeepers) {
+    this.#keepers = keepers;
     this.#clock = keepers.clock;
     this.#identity = keepers.identity;
     this.#observer = keepers.observer;
@@ -152,12 +157,14 @@ export class RecordWriter {
    */
   writeTogether(
     entries: readonly number[],
-    { objects, isWhole }: RowGroup,
+    rows: RowGroup,
     merges: boolean,
     durability: Durability,
     waiter: WriteWaiter,
   ): StoreAnswer {
-    const isAtOnce = durability === BUFFER && this.takesAtOnce;
+    const { objects, isWhole } = rows;
+    const passes = isLot(this.#keepers, entries, rows);
+    const isAtOnce = durability === BUFFER && this.takesAtOnce && !passes;
     const changed: number[] = [];
     for (let index = 0; index < entries.length; index++) {
       const entry = this.#cache.table.at(entries[index]);
@@ -165,8 +172,9 @@ export class RecordWriter {
       const object = merges ? this.#merged(entry, record, objects[index]) : objects[index];
       // It was flushed since it was made.
       if (object === undefined || this.#watermarks.isFlushed(entry.db, object)) continue;
-      if (object !== record) this.#put(entry, record, object, objectLength(object));
-      else if (durability <= entry.durable) continue;
+      if (object === record && durability <= entry.durable) continue;
+      if (object !== record) this.#put(entry, record, object, objectLength(object), passes);
+      else entry.passes &&= passes;
       if (isAtOnce && !isWhole) this.#queue.later(entry);
       else changed.push(entry.id);
     }
@@ -175,8 +183,8 @@ export class RecordWriter {
     return isAtOnce ? STORED : PENDING;
   }
 
-  /** Replaces the record in memory, which is `replaced`. The queue must be told to write it. */
-  #put(entry: Entry, replaced: Buffer | undefined, object: Buffer, length: number): void {
+  /** Replaces the record in memory, which is `replaced`. `passes`: it is part of a lot. The queue must be told to write it. */
+  #put(entry: Entry, replaced: Buffer | undefined, object: Buffer, length: number, passes = false): void {
     const isHeld = replaced !== undefined && !this.#watermarks.isFlushed(entry.db, replaced);
     if (isHeld && entry.standing === EXPIRING && !isElement(entry)) this.#expiry.leaves(entry, replaced, object);
     const fingerprint = fingerprintOf(entry, replaced);
@@ -186,7 +194,7 @@ export class RecordWriter {
     fillNote(record, replaced, this.#identity.actorBytes);
     if (length <= COPIED_SHORT_MAX) copyShort(object, 0, record, 0, length);
     else object.copy(record, 0, 0, length);
-    this.#came(entry, record, fingerprint, bytesBefore);
+    this.#came(entry, record, fingerprint, bytesBefore, passes);
   }
 
   /**
@@ -209,7 +217,7 @@ export class RecordWriter {
     const record = entry.replaceRecord(replacingBytes(replaced, actor, written) + RECORD_NOTE_BYTES);
     fillNote(record, replaced, this.#identity.actorBytes);
     writeReplacing(record, replaced, actor, counter, written);
-    this.#came(entry, record, fingerprint, bytesBefore);
+    this.#came(entry, record, fingerprint, bytesBefore, false);
     this.#queue.later(entry);
     return record;
   }
@@ -279,10 +287,12 @@ export class RecordWriter {
   }
 
   /** The entry has a new record. The previous one had this fingerprint. */
-  #came(entry: Entry, record: Buffer, fingerprint: number, bytesBefore: number): void {
+  #came(entry: Entry, record: Buffer, fingerprint: number, bytesBefore: number, passes: boolean): void {
     entry.fingerprint = versionFingerprint(record) | 0;
     this.#observer.changed(entry, fingerprint, entry.fingerprint);
     this.#cache.wrote(entry, record, bytesBefore);
+    // What expires is looked for in memory first.
+    if (passes) entry.passes = isElement(entry) && entry.expiresMs === 0;
     this.#queue.changed(entry, bytesBefore);
     this.#counts.add(entry.partition, entry.db, entry.standing, 1);
     this.#countElement(entry, 1);

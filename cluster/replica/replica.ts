@@ -224,6 +224,7 @@ export class Replica {
       counts: this.#counts,
       collections: this.#collections,
       size: this.#size,
+      space: this.space,
       expiry: this.expiry,
       journal: this.#journal,
       queue: this.#queue,

@@ -1,10 +1,12 @@
 /** Staged: a node dies when a large collection has been copied in part. Its rows come first, and its head, without which nobody sees them, last. */
 import test from 'ava';
-import { AHEAD_MS_MAX } from '../../cluster/coordinator/collections/limits.js';
+import { AHEAD_MS_MAX, NEW_ELEMENTS_AT_ONCE } from '../../cluster/coordinator/collections/limits.js';
+import { LOT_COLLECTION_MIN } from '../../cluster/replica/limits.js';
 import { newestLiveSibling } from '../../cluster/version/encoded.js';
 import { copyCollection } from '../../server/commands/keys/put-collection.js';
 import { runSteps } from '../../server/commands/steps.js';
 import { BUSY_MS } from './busy.js';
+import { viewOf } from './disk-view.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';
 import { type Asked, Story } from './story.js';
@@ -190,3 +192,53 @@ test.serial('a node that is no replica of the new key copies all of a collection
   t.is(copied.answer, 'done');
   for (const machine of story.machines) t.is(await story.run(machine, 'scard', to), `:${MEMBERS.length}`);
 });
+
+const LONG = Array.from({ length: LOT_COLLECTION_MIN + 2_000 }, (_, at) => `member${at}`);
+
+test.serial('the lots of a long copy leave memory, and are on the disks before its head', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin(undefined, 3);
+  const [[from, copying], [to]] = [story.key(), story.key()];
+  await story.run(copying, 'sadd', from, ...LONG);
+  await story.pass(GONE_MS);
+  const copied = copy(story, copying, from, to);
+  await story.until('the head', () => story.machines.some((machine) => story.holds(machine, to)));
+  const synced = story.machines.map(({ disk }) => [...viewOf(disk, 'synced').keys()].filter((row) => row.includes(to)));
+  t.true(synced.filter(({ length }) => length >= LONG.length).length >= 2);
+  await story.until('the copy', () => copied.answer !== undefined);
+  t.is(copied.answer, 'done');
+  await story.pass(GONE_MS);
+  for (const machine of story.machines) {
+    t.true(rowsAt(machine, to, LONG) <= LOT_COLLECTION_MIN + NEW_ELEMENTS_AT_ONCE, machine.host);
+    t.is(await story.run(machine, 'scard', to), `:${LONG.length}`, machine.host);
+  }
+});
+
+test.serial(
+  'a replica that has missed the lots of a copy, or of its deletion, has the same as the others',
+  async (t) => {
+    t.timeout(BUSY_MS);
+    const story = await Story.begin(undefined, 3);
+    const [to, away, copying] = story.key();
+    const from = story.keyLedBy(copying);
+    await story.run(copying, 'sadd', from, ...LONG);
+    await story.pass(GONE_MS);
+    const without = async (work: () => Promise<unknown>): Promise<void> => {
+      story.cutOff(away);
+      await story.pass(GONE_MS);
+      await work();
+      await story.pass(LONG_MS);
+      story.heal();
+      await story.pass(LONG_MS);
+    };
+    await without(async () => {
+      const copied = copy(story, copying, from, to);
+      await story.until('the copy', () => copied.answer !== undefined);
+    });
+    t.deepEqual(await membersAt(story, away, to), LONG.toSorted());
+    await without(() => story.run(copying, 'del', to));
+    t.is(await story.run(away, 'sadd', to, ...OLD), `:${OLD.length}`);
+    for (const machine of story.machines)
+      t.deepEqual(await membersAt(story, machine, to), OLD.toSorted(), machine.host);
+  },
+);

@@ -100,7 +100,7 @@ function writtenAlone(element: Element | undefined): Written {
 
 export const DELETED: Written = { tombstone: true, expiryMs: 0, value: Buffer.alloc(0) };
 
-function writtenOf({ value, expiryMs, sums }: Element): Written & { readonly value: Buffer } {
+export function writtenOf({ value, expiryMs, sums }: Element): Written & { readonly value: Buffer } {
   // The length of a number with sums has to fit a byte. A longer one counts as set.
   if (sums === undefined || value.length > 255) return { tombstone: false, expiryMs, value };
   return { tombstone: false, kind: SUMMED, expiryMs, value: encodeSummed(value, sums) };

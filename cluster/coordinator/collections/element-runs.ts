@@ -149,9 +149,7 @@ export class ElementRuns {
       if (run.elements.length === 0) this.#runs.delete(row);
       else this.#runs.set(row, run);
     }
-    // What a stream has beside its entries is written again and again.
-    const mayJoin = ({ name }: Element): boolean => joins && (this.type === 'list' || name.startsWith(STREAM_ENTRY));
-    for (const some of together(added, mayJoin, this.type === 'list' ? areNeighbours : () => true)) {
+    for (const some of together(this.type, added, joins)) {
       const [first] = some;
       const row = first.name;
       if (some.length === 1) {
@@ -208,19 +206,17 @@ function areNeighbours(a: Element, b: Element): boolean {
   return distance <= 1;
 }
 
-/** New elements, by the rows that they are to share. */
-function together(
-  elements: Element[],
-  mayJoin: (element: Element) => boolean,
-  areNear: typeof areNeighbours,
-): Element[][] {
+/** New elements, by the rows that they are to share. `joins`: as for `changed`. */
+export function together(type: CollectionType, elements: Element[], joins: boolean): Element[][] {
+  // What a stream has beside its entries is written again and again.
+  const mayJoin = ({ name }: Element): boolean => joins && (type === 'list' || name.startsWith(STREAM_ENTRY));
   const groups: Element[][] = [];
   let bytes = RUN_BYTES_MAX;
   for (const element of elements.sort(byName)) {
     const more = mayJoin(element) ? RUN_ELEMENT_BYTES + element.name.length + element.value.length : RUN_BYTES_MAX;
     bytes += more;
     const before = groups.at(-1)?.at(-1);
-    if (bytes > RUN_BYTES_MAX || (before !== undefined && !areNear(before, element))) {
+    if (bytes > RUN_BYTES_MAX || (type === 'list' && before !== undefined && !areNeighbours(before, element))) {
       groups.push([]);
       bytes = more;
     }

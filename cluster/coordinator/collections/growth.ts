@@ -87,8 +87,8 @@ function newestOf(clock: VersionVector): Dot {
   return newest;
 }
 
-/** Writes rows that all have the same dot, but for those that are `made`. */
-export async function putWith(node: Coordination, rows: readonly RowPut[], dot: Dot): Promise<Failure | undefined> {
+/** Writes rows that all have the same dot. */
+async function putWith(node: Coordination, rows: readonly RowPut[], dot: Dot): Promise<Failure | undefined> {
   const { replica, clockEntriesMax } = node;
   const failure = await known(
     node,
@@ -103,7 +103,6 @@ export async function putWith(node: Coordination, rows: readonly RowPut[], dot: 
     isMember: node.isMember.bind(node),
   };
   const made = rows.map((row): RowPut => {
-    if (row.made !== undefined) return row;
     const { record } = encodeSuccessor(replica.peek(row.address) ?? null, row.context, row.written, minting);
     return { ...row, made: record };
   });

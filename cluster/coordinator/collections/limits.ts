@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { JOURNALED_RECORD_MAX } from '../../journal/limits.js';
+import { LOT_ROWS_MIN } from '../../replica/limits.js';
 
 /** How many commands of one key run and are written together. */
 export const COMMANDS_A_TURN_MAX = 256;
@@ -69,10 +70,14 @@ assert(RUN_BYTES_MAX < JOURNALED_RECORD_MAX);
 export const ROWS_AT_ONCE = 256;
 /** How many changed rows a command writes before others have their turn. */
 export const ROWS_WRITTEN_AT_ONCE = 512;
-/** How many elements of a collection that a transaction makes are written before others have their turn, and how many such steps are under way. */
-export const NEW_ELEMENTS_AT_ONCE = 256;
+/**
+ * How many elements of a collection that a transaction makes are written before others have their turn, and how many such steps are under way.
+ * Other requests wait behind all of these, at each replica.
+ */
+export const NEW_ELEMENTS_AT_ONCE = 128;
 export const NEW_IN_RUNS_AT_ONCE = 1_024;
-export const NEW_STEPS_UNDER_WAY_MAX = 4;
+export const NEW_STEPS_UNDER_WAY_MAX = 2;
+assert(NEW_ELEMENTS_AT_ONCE >= LOT_ROWS_MIN);
 /** How often a step is tried, and how long apart. */
 export const NEW_TRIES_MAX = 4;
 export const NEW_AGAIN_MS = 100;

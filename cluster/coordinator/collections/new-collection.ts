@@ -6,24 +6,25 @@
 import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
 import { StoreError } from '../../ports/store.js';
+import { LOT_COLLECTION_MIN } from '../../replica/limits.js';
 import type { Address } from '../../ring/address.js';
 import { actorBytes, readActor } from '../../version/actor.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { CollectionType, Element } from '../../version/collection.js';
-import { encodeReplacing } from '../../version/encoded.js';
+import { encodeReplacing, type Written } from '../../version/encoded.js';
 import { LARGE } from '../../version/kinds.js';
 import { encodeHead } from '../../version/large-collection.js';
 import { type Dot, joinClocks, type VersionVector } from '../../version/object.js';
 import { aheadOf } from '../../version/rows-ahead.js';
 import type { Coordination } from '../coordination.js';
 import { TOO_MANY_ACTORS } from '../copies/put-refusals.js';
-import type { RowPut } from '../copies/row-put.js';
+import { madeRow, type Policy, type RowPut } from '../copies/row-put.js';
+import { spread } from '../copies/spread.js';
 import { encodeSuccessor } from '../copies/successor.js';
 import type { KeyMinting } from '../leading/runs-turns.js';
 import { beforeWriting } from '../outcome.js';
-import { hiddenBy, rowsOf, rowsOfRuns } from './element-rows.js';
-import { ElementRuns } from './element-runs.js';
-import { putWith } from './growth.js';
+import { hiddenBy, writtenOf } from './element-rows.js';
+import { ElementRuns, together, writtenRun } from './element-runs.js';
 import {
   NEW_AGAIN_MS,
   NEW_ELEMENTS_AT_ONCE,
@@ -79,46 +80,73 @@ export async function writeNew(
   const isMember = node.isMember.bind(node);
   const { record: made } = encodeSuccessor(before, undefined, [head], { ...minting, clockEntriesMax, isMember });
   if (made === undefined) return TOO_MANY_ACTORS;
-  let failed: Failure | undefined;
-  const underWay = new Set<Promise<void>>();
-  const sharesRows = joins && ElementRuns.of(type) !== undefined;
-  for (const some of inParts(elements, sharesRows ? NEW_IN_RUNS_AT_ONCE : NEW_ELEMENTS_AT_ONCE)) {
-    if (failed !== undefined) break;
-    goesOn();
-    const changes = new Map(some.map((element) => [element.name, { ...element, dot }]));
-    const runs = ElementRuns.of(type);
-    const rows: readonly RowPut[] =
-      runs === undefined ? rowsOf(address, changes) : rowsOfRuns(address, runs, changes, joins);
-    const step = putSurely(
-      node,
-      rows.map((row) => ahead(row, dot)),
-      dot,
-    ).then((failure) => {
-      failed ??= failure;
-      underWay.delete(step);
-    });
-    underWay.add(step);
-    await new Promise<void>((resolve) => void world.timers.after(0, resolve));
-    if (underWay.size >= NEW_STEPS_UNDER_WAY_MAX) await Promise.race(underWay);
-  }
-  await Promise.all(underWay);
+  node.hybridClock.observe(dot.counter);
+  const failed = await putAll(node, rowsAhead(address, type, elements, dot, joins), goesOn);
   if (failed === undefined) return made;
   remains.add(address);
   return failed;
 }
 
-/** Stands beside what the row has. */
-function ahead({ address, context, written }: RowPut, { actor, counter }: Dot): RowPut {
-  const [value] = written;
-  return { address, context, written: [], made: encodeReplacing(undefined, actorBytes(actor), counter, value) };
+/** The rows of the elements, some at a time. Each stands beside what its address has. */
+function* rowsAhead(
+  owner: Address,
+  type: CollectionType,
+  elements: Iterable<Element>,
+  dot: Dot,
+  joins: boolean,
+): Generator<readonly RowPut[], void> {
+  const actor = actorBytes(dot.actor);
+  const clock = new Map([[dot.actor, dot.counter]]);
+  const ahead = ({ name }: Element, written: Written): RowPut =>
+    madeRow(owner.element(name), encodeReplacing(undefined, actor, dot.counter, written));
+  const alone = (element: Element): RowPut => ahead(element, writtenOf(element));
+  const shared = (run: readonly Element[]): RowPut => {
+    const dotted = run.map(({ name, value, expiryMs }) => ({ name, value, dot, expiryMs }));
+    return run.length === 1 ? alone(run[0]) : ahead(run[0], writtenRun(type, dotted, clock));
+  };
+  const sharesRows = joins && ElementRuns.of(type) !== undefined;
+  for (const some of inParts(elements, sharesRows ? NEW_IN_RUNS_AT_ONCE : NEW_ELEMENTS_AT_ONCE)) {
+    yield sharesRows ? together(type, some, joins).map(shared) : some.map(alone);
+  }
+}
+
+/**
+ * Several steps are under way at once. The first rows go through the journals, as the head will. The others are lots (`replica/lots.ts`), which
+ * go past them. So these are synced in the end: a loss of power must not leave the head without them.
+ */
+async function putAll(
+  node: Coordination,
+  steps: Iterable<readonly RowPut[]>,
+  goesOn: () => void,
+): Promise<Failure | undefined> {
+  let failed: Failure | undefined;
+  let count = 0;
+  let lastLot: readonly RowPut[] | undefined;
+  const underWay = new Set<Promise<void>>();
+  for (const rows of steps) {
+    if (failed !== undefined) break;
+    goesOn();
+    if (count >= LOT_COLLECTION_MIN) lastLot = rows;
+    count += rows.length;
+    const step = putSurely(node, rows, lastLot === undefined ? {} : { loose: 'log' }).then((failure) => {
+      failed ??= failure;
+      underWay.delete(step);
+    });
+    underWay.add(step);
+    await new Promise<void>((resolve) => void node.world.timers.after(0, resolve));
+    if (underWay.size >= NEW_STEPS_UNDER_WAY_MAX) await Promise.race(underWay);
+  }
+  await Promise.all(underWay);
+  return failed ?? (lastLot && putSurely(node, lastLot, { loose: 'fsync' }));
 }
 
 /** What was not written is tried again: it does no harm. Returns why nobody will see it. */
-async function putSurely(node: Coordination, rows: readonly RowPut[], dot: Dot): Promise<Failure | undefined> {
-  let failure = await putWith(node, rows, dot);
+async function putSurely(node: Coordination, rows: readonly RowPut[], policy: Policy): Promise<Failure | undefined> {
+  const put = (): Promise<Failure | undefined> => new Promise((resolve) => spread(node, rows, policy, resolve));
+  let failure = await put();
   for (let tries = 1; failure !== undefined && tries < NEW_TRIES_MAX; tries++) {
     await new Promise<void>((resolve) => void node.world.timers.after(NEW_AGAIN_MS, resolve));
-    failure = await putWith(node, rows, dot);
+    failure = await put();
   }
   if (failure?.code === 'WriteQuorumNotMet') return { ...failure, attempted: false };
   return failure?.code === 'OutcomeUnknown' ? NOT_IN_TIME : failure && beforeWriting(failure);

@@ -18,9 +18,9 @@ const PLANS: Readonly<Record<KeyspaceRow['durability'], DurabilityPlan>> = {
   fsync: { local: FSYNC, remote: FSYNC, localRequired: false },
 };
 
-/** The plan of a keyspace. */
-export function durabilityPlan(keyspace: KeyspaceRow): DurabilityPlan {
-  return PLANS[keyspace.durability];
+/** The plan of a keyspace. `least`: what a write needs, whatever its keyspace says. */
+export function durabilityPlan({ durability }: KeyspaceRow, least?: 'log' | 'fsync'): DurabilityPlan {
+  return PLANS[least === 'fsync' || (least === 'log' && durability === 'buffer') ? least : durability];
 }
 
 /** What the acknowledgements of a put so far mean. */

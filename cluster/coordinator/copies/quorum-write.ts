@@ -85,7 +85,7 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
     this.#placement = placement;
     this.#policy = policy;
     this.#done = done;
-    this.#plan = durabilityPlan(keyspace);
+    this.#plan = durabilityPlan(keyspace, policy.loose);
     this.#objects = new WrittenObjects(node, rows, policy);
     this.#startedUs = node.world.clock.monotonicUs();
   }

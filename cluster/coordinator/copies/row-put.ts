@@ -27,6 +27,8 @@ export interface Policy {
   readonly asLead?: boolean;
   /** Others get the `made` objects even if this node has no room for them. Whoever says so has this node mint under a new actor then. */
   readonly isDue?: boolean;
+  /** The `made` objects need not reach a store together. They are as safe as this says, or as their keyspace does if that is safer. */
+  readonly loose?: 'log' | 'fsync';
   /** This primary has the `made` objects already. It counts as if it had acknowledged. */
   readonly heldBy?: NodeId;
   /** Only the own replica is written. Whoever hears of the end sends the objects to the others. */

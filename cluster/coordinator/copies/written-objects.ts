@@ -74,7 +74,7 @@ export class WrittenObjects {
       return replica.store(address, this.all[0], durability, waiter);
     }
     // Those of a transaction are made already.
-    const isWhole = !merges && rows.some(({ made }) => made !== undefined);
+    const isWhole = !merges && this.#policy.loose === undefined && rows.some(({ made }) => made !== undefined);
     this.#group = { addresses: rows.map(({ address }) => address), objects: this.all, isWhole };
     replica.ahead.again();
     return replica.writeTogether(this.#group, merges, durability, waiter);
