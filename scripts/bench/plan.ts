@@ -153,7 +153,9 @@ export const LONG_LOADS: readonly Load[] = [
 /** What runs before the loads: those of the keys that they use. */
 export function warmUpLoads(loads: readonly Load[]): Load[] {
   const queues = loads.filter(({ prefix }) => prefix !== undefined);
-  const jobs = queues.map((load): Load => ({ ...load, tests: ['process'] }));
+  // Each node that gets a worker compiles the code of scripts for itself, and one job at a time passes other code than many.
+  const own = ({ tests }: Load): Test[] => tests.filter((test) => test === 'add' || test === 'process-3');
+  const jobs = queues.map((load): Load => ({ ...load, tests: ['process', ...own(load)] }));
   if (queues.length === loads.length) return jobs;
   const warming = (sign: Test, tests: readonly Test[]): Load[] =>
     loads.some((load) => load.tests.includes(sign)) ? [{ ...PIPELINED, tests }] : [];
