@@ -29,6 +29,7 @@ import { Counters } from './coordinator/counters.js';
 import { InboundRequests } from './coordinator/inbound-requests.js';
 import { answerKeyCount, countKeys } from './coordinator/key-count.js';
 import { CatchUp } from './coordinator/leading/catch-up.js';
+import { answerEarlier } from './coordinator/leading/earlier-versions.js';
 import { KeyLines } from './coordinator/leading/key-lines.js';
 import { Leads } from './coordinator/leading/leads.js';
 import { answerOnBehalf, answerRelay } from './coordinator/leading/relay.js';
@@ -448,7 +449,7 @@ export class ClusterNode {
     queries.on(QUERY_KIND.sameVersions, answerSameVersions(replica, partitionCount));
     this.#expiredKeys = new ExpiredKeys(world, this.peers, routes, keyspaces, membership.self.id);
     queries.on(QUERY_KIND.expired, this.#expiredKeys.answer);
-    queries.on(QUERY_KIND.standstill, this.#leads.answerEarlier);
+    queries.on(QUERY_KIND.standstill, answerEarlier(world, this.peers, this.#leads));
     queries.on(QUERY_KIND.leads, this.#leads.answer);
     queries.on(QUERY_KIND.onBehalf, answerOnBehalf(queries));
     const { process } = this.#coordination.forwarding;

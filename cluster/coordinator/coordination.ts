@@ -16,7 +16,7 @@ import type { HedgeQueue } from './copies/hedge.js';
 import type { WritesUnderWay } from './copies/writes-under-way.js';
 import type { Counters } from './counters.js';
 import type { KeyLines } from './leading/key-lines.js';
-import type { KnowsLeads } from './leading/leads.js';
+import type { KnowsLeads } from './leading/knows-leads.js';
 import type { RunsTurns } from './leading/runs-turns.js';
 import type { GathersUnread } from './leading/writes-unread.js';
 import type { Routes } from './routes.js';

@@ -12,7 +12,6 @@
  * It tells them again after each change of what it knows, and on each new link, where this comes first. So a place that moves is handed over as
  * one whose lead comes back.
  */
-import { ask } from '../../background/peer-calls.js';
 import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
 import { Address } from '../../ring/address.js';
@@ -22,20 +21,18 @@ import { MalformedFields } from '../../wire/byte-fields.js';
 import { NOTICE_MS } from '../../wire/limits.js';
 import type { Peer } from '../../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../../wire/queries.js';
-import type { WritesUnderWay } from '../copies/writes-under-way.js';
 import type { Placement } from '../placement.js';
 import type { Routes } from '../routes.js';
 import { isReachable, type Target } from '../target.js';
-import { HELD_MS } from '../transaction/limits.js';
-import { BACK, isEarlier, YOURS } from './earlier-versions.js';
-import type { KeyLines, QueuedChange } from './key-lines.js';
+import { isEarlier, tellEarlier } from './earlier-versions.js';
+import { type Leading, whenHandedOver } from './hand-over.js';
+import type { QueuedChange } from './key-lines.js';
+import type { KnowsLeads } from './knows-leads.js';
 import { encodeNote, encodeOwed, type LeadsMessage, readLeadsMessage } from './leads-message.js';
 import {
   COME_IN_MS,
   COMPARED_MAX,
   FRESH_MS,
-  HAND_OVER_MS,
-  HAND_OVER_MS_MAX,
   LOST_AGAIN_MS,
   READ_FRESH_MS,
   STANDSTILL_LOOK_MS,
@@ -47,14 +44,6 @@ import {
 import { LostLinks } from './lost-links.js';
 import { askAnyway } from './relay.js';
 import { type Said, Standings } from './standings.js';
-
-/** What a node has under way as the lead of keys. */
-interface Leading {
-  readonly forwarding: { readonly withinMs: number };
-  readonly takenKeys: { letGoAll(isMeant?: (key: string) => boolean): void };
-  readonly keyLines: Pick<KeyLines, 'mayLack' | 'whenEnded'>;
-  readonly writes: Pick<WritesUnderWay, 'whenAnswered'>;
-}
 
 interface Others {
   get(id: NodeId): Peer | undefined;
@@ -88,40 +77,6 @@ interface Around {
   readonly evicts: () => boolean;
   /** How many writes this node has still to bring to another one. Undefined: it does not know yet. */
   readonly owedTo: (id: NodeId) => number | undefined;
-}
-
-/** Tells who leads, and has changes begin once this node may lead their keys. */
-export interface KnowsLeads {
-  /** HOT PATH. The lead of these keys. Undefined: none of their primaries is in. */
-  leadOf(placement: Placement): Target | undefined;
-  /** HOT PATH. Whether others lead the keys of that node, as far as this one knows. */
-  isOut(id: NodeId): boolean;
-  /** HOT PATH. Whether this node leads these keys, and all others in reach know it. */
-  leads(placement: Placement): boolean;
-  /** Begins a change at once, or when this node may lead its key; or tells it that another one does. */
-  begin(change: QueuedChange): void;
-  /** Undefined: this node leads its keys. Whoever takes keys at several leads would hold up all others meanwhile. */
-  whenBack(): Promise<void> | undefined;
-  /** Who can pass something on to a node that this one can't reach. Undefined: nobody, or nobody need. */
-  via(id: NodeId): Peer | undefined;
-  /** HOT PATH. Whether this node and all others in reach have missed nothing. Then a read that has any primary's answer needs no more than R. */
-  readonly areAllWhole: boolean;
-  /**
-   * How many nodes have to answer a read, beside R of them, so that they have all that was acknowledged with W = `w`. If one of these
-   * primaries, which have answered, has missed nothing, that is enough: then it is 0.
-   */
-  readersOf(primaries: readonly Target[], w: number): number;
-  /** HOT PATH. Whether enough others have just answered this node, so that nobody can have taken its place. */
-  isFresh(placement: Placement, w: number): boolean;
-  /**
-   * HOT PATH. Whether what another primary has seen of a key counts as a read of it, if that node has asked at `askedUs` (monotonic) at the earliest:
-   * it must have been lately, and this node must have led the key ever since.
-   */
-  countsSeen(placement: Placement, askedUs: number): boolean;
-  /** HOT PATH. Notices that this node has stood still, also before any timer has run again. */
-  look(): void;
-  /** This node's store fails: others lead its keys for a while. */
-  stepBack(): void;
 }
 
 export class Leads implements KnowsLeads {
@@ -308,29 +263,7 @@ export class Leads implements KnowsLeads {
 
   /** Resolves when nothing is under way here of the keys that `lead` leads. */
   handOver(lead: NodeId): Promise<void> {
-    const { world } = this.#around;
-    const { takenKeys, keyLines, writes } = this.#leading();
-    const isTheirs = (key: string): boolean => this.#leadOfKey(key)?.id === lead;
-    return new Promise((resolve) => {
-      let pauseMs = 0;
-      const transactions = world.timers.after(HAND_OVER_MS, () => {
-        // Who has just heard that it has the keys may be writing them.
-        pauseMs = 2 * HELD_MS;
-        takenKeys.letGoAll(isTheirs);
-      });
-      const limit = world.timers.after(HAND_OVER_MS_MAX, resolve);
-      keyLines.whenEnded(isTheirs, () => {
-        transactions.stop();
-        const finish = (): void => {
-          limit.stop();
-          resolve();
-        };
-        // What others read from now on has to have what is under way.
-        const end = (): void => writes.whenAnswered(finish);
-        if (pauseMs === 0) end();
-        else world.timers.after(pauseMs, end);
-      });
-    });
+    return whenHandedOver(this.#around.world.timers, this.#leading(), (key) => this.#leadOfKey(key)?.id === lead);
   }
 
   /** Answers `QUERY_KIND.leads`. */
@@ -357,22 +290,6 @@ export class Leads implements KnowsLeads {
     // What is known of the members has its effects at the end of the turn.
     if (isKnown) this.#around.world.timers.endOfTurn(() => void this.handOver(from).then(noted));
     else noted();
-  };
-
-  /** Answers `QUERY_KIND.standstill` of earlier versions: see `earlier-versions.ts`. */
-  readonly answerEarlier: AnswerQuery = (from, body, answer) => {
-    const done = (): void => answer(Buffer.of(1));
-    if (body[0] === YOURS[0]) {
-      void this.handOver(from).then(done);
-      return;
-    }
-    const { clock, timers } = this.#around.world;
-    const untilUs = clock.monotonicUs() + HAND_OVER_MS_MAX * 1000;
-    const look = (): void => {
-      if (clock.monotonicUs() >= untilUs || this.#around.others.get(from)?.reachable() === true) done();
-      else timers.after(TELL_AGAIN_MS, look);
-    };
-    look();
   };
 
   /** A node of an earlier version is in as long as it can be reached. */
@@ -510,7 +427,7 @@ export class Leads implements KnowsLeads {
     const { members, world } = this.#around;
     const news = this.#news;
     if (isEarlier(peer)) {
-      for (const question of [BACK, YOURS]) await this.#asksEarlier(peer, question);
+      await tellEarlier(world.clock, peer);
       this.#told.set(peer.id, news);
       return true;
     }
@@ -544,15 +461,6 @@ export class Leads implements KnowsLeads {
       // By then this node goes by what it has learned.
       await new Promise<void>((resolve) => world.timers.endOfTurn(resolve));
       if (news !== this.#news) return true;
-    }
-  }
-
-  /** An answer may take longer than a request. */
-  async #asksEarlier(peer: Peer, question: Buffer): Promise<void> {
-    const { clock } = this.#around.world;
-    const untilUs = clock.monotonicUs() + HAND_OVER_MS_MAX * 1000;
-    while (peer.reachable() && clock.monotonicUs() < untilUs) {
-      if ((await ask(peer, QUERY_KIND.standstill, question)) !== 'timeout') return;
     }
   }
 

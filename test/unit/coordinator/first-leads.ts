@@ -1,5 +1,5 @@
 import type { QueuedChange } from '../../../cluster/coordinator/leading/key-lines.js';
-import type { KnowsLeads } from '../../../cluster/coordinator/leading/leads.js';
+import type { KnowsLeads } from '../../../cluster/coordinator/leading/knows-leads.js';
 import type { Placement } from '../../../cluster/coordinator/placement.js';
 import { firstReachable, type Target } from '../../../cluster/coordinator/target.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
