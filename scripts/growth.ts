@@ -58,9 +58,8 @@ const OTHERS: Readonly<Record<OtherName, (folder: string, wishes: Wishes) => Pro
     return { table: keyMemoryTable(measured), figures: measured };
   },
   collections: async (folder, wishes) => {
-    const { keys, runSeconds, rows } = wishes;
     const commands = await measureLongKeys(folder, wishes, progress);
-    const grown = rows.includes(ADDITIONS) ? await measureCollections(folder, keys, runSeconds, progress) : [];
+    const grown = wishes.rows.includes(ADDITIONS) ? await measureCollections(folder, wishes, progress) : [];
     const tables = [
       ...(commands.length > 0 ? [longKeysTable(commands)] : []),
       ...(grown.length > 0 ? [collectionsTable(grown)] : []),

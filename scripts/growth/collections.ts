@@ -14,6 +14,8 @@ import { freePorts } from '../processes/ports.js';
 import { RedisServer } from '../processes/redis-server.js';
 import { waitUntil } from '../processes/wait.js';
 import { collectGarbage, recorderFlags } from '../profile/recording.js';
+import type { KindName } from './long-key-rows.js';
+import type { Wishes } from './wishes.js';
 
 const READY_MS = 60_000;
 const NODES = 3;
@@ -27,6 +29,7 @@ const KEY = 'growing';
 const WEIGHED_MIN = 50_000;
 
 interface Kind {
+  readonly type: KindName;
   readonly name: string;
   /** How many elements one request adds, and that request. */
   readonly atOnce: number;
@@ -38,16 +41,19 @@ const words = (from: number, to: number, of: (at: number) => readonly string[]):
 
 const KINDS: readonly Kind[] = [
   {
+    type: 'zset',
     name: 'sorted set',
     atOnce: ADDED_AT_ONCE,
     add: (from, to) => requestOf('ZADD', KEY, ...words(from, to, (at) => [`${at}`, `member:${at}`])),
   },
   {
+    type: 'list',
     name: 'list',
     atOnce: ADDED_AT_ONCE,
     add: (from, to) => requestOf('RPUSH', KEY, ...words(from, to, (at) => [`element:${at}`])),
   },
   {
+    type: 'stream',
     name: 'stream, MAXLEN ~ 1000',
     atOnce: 1,
     add: (from) => requestOf('XADD', KEY, 'MAXLEN', '~', '1000', '*', 'field', `value:${from}`),
@@ -68,8 +74,7 @@ export interface GrownCollection {
 
 export async function measureCollections(
   folder: string,
-  most: number,
-  seconds: number,
+  { keys: most, runSeconds: seconds, kinds }: Wishes,
   progress: Progress,
 ): Promise<GrownCollection[]> {
   const ports = await freePorts(2 * NODES + 1);
@@ -101,7 +106,7 @@ export async function measureCollections(
     return [redis, ...nodes].map(({ pid }) => (pid === undefined ? 0 : (processMemory(pid)?.now ?? 0)));
   };
   const grown: GrownCollection[] = [];
-  for (const kind of KINDS) {
+  for (const kind of KINDS.filter(({ type }) => kinds.includes(type))) {
     const before = await bytes();
     let from = 0;
     const sizes = [ADDED_AT_ONCE, Math.round(most / ADDED_AT_ONCE), most].filter((size) => size >= ADDED_AT_ONCE);
