@@ -1,6 +1,7 @@
 /** Staged: a node dies when a large collection has been copied in part. Its rows come first, and its head, without which nobody sees them, last. */
 import test from 'ava';
 import { AHEAD_MS_MAX, NEW_ELEMENTS_AT_ONCE } from '../../cluster/coordinator/collections/limits.js';
+import { WORK_MS_MAX } from '../../cluster/coordinator/transaction/limits.js';
 import { LOT_COLLECTION_MIN } from '../../cluster/replica/limits.js';
 import { newestLiveSibling } from '../../cluster/version/encoded.js';
 import { copyCollection } from '../../server/commands/keys/put-collection.js';
@@ -242,3 +243,24 @@ test.serial(
       t.deepEqual(await membersAt(story, machine, to), OLD.toSorted(), machine.host);
   },
 );
+
+const SLOW_MS = 600;
+
+test.serial('a long copy over slow links ends within the time that a transaction has', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin(undefined, 3);
+  const [from, copying, ...others] = story.key();
+  const to = story.keyLedBy(copying);
+  const count = 30_000;
+  for (let at = 0; at < count; at += MEMBERS.length) {
+    await story.run(copying, 'sadd', from, ...MEMBERS.map((name) => `${at}${name}`));
+  }
+  await story.pass(GONE_MS);
+  const copied = copy(story, copying, from, to);
+  for (let passedMs = 0; passedMs < WORK_MS_MAX && copied.answer === undefined; passedMs += SLOW_MS) {
+    for (const other of others) story.delay(copying, other, SLOW_MS);
+    await story.pass(SLOW_MS);
+  }
+  t.is(copied.answer, 'done');
+  t.is(await story.run(copying, 'scard', to), `:${count}`);
+});

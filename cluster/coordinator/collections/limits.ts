@@ -77,6 +77,9 @@ export const ROWS_WRITTEN_AT_ONCE = 512;
 export const NEW_ELEMENTS_AT_ONCE = 128;
 export const NEW_IN_RUNS_AT_ONCE = 1_024;
 export const NEW_STEPS_UNDER_WAY_MAX = 2;
+/** After this time more steps are under way: a transaction works for a minute at most. */
+export const NEW_HURRIED_AFTER_US = 5_000_000;
+export const NEW_HURRIED_STEPS_MAX = 8;
 assert(NEW_ELEMENTS_AT_ONCE >= LOT_ROWS_MIN);
 /** How often a step is tried, and how long apart. */
 export const NEW_TRIES_MAX = 4;

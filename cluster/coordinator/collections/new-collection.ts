@@ -28,6 +28,8 @@ import { ElementRuns, together, writtenRun } from './element-runs.js';
 import {
   NEW_AGAIN_MS,
   NEW_ELEMENTS_AT_ONCE,
+  NEW_HURRIED_AFTER_US,
+  NEW_HURRIED_STEPS_MAX,
   NEW_IN_RUNS_AT_ONCE,
   NEW_STEPS_UNDER_WAY_MAX,
   NEW_TRIES_MAX,
@@ -119,6 +121,8 @@ async function putAll(
   steps: Iterable<readonly RowPut[]>,
   goesOn: () => void,
 ): Promise<Failure | undefined> {
+  const { clock, timers } = node.world;
+  const hurriedUs = clock.monotonicUs() + NEW_HURRIED_AFTER_US;
   let failed: Failure | undefined;
   let count = 0;
   let lastLot: readonly RowPut[] | undefined;
@@ -133,8 +137,10 @@ async function putAll(
       underWay.delete(step);
     });
     underWay.add(step);
-    await new Promise<void>((resolve) => void node.world.timers.after(0, resolve));
-    if (underWay.size >= NEW_STEPS_UNDER_WAY_MAX) await Promise.race(underWay);
+    // A lot waits for the store, so others have their turn anyway.
+    if (lastLot === undefined) await new Promise<void>((resolve) => void timers.after(0, resolve));
+    const most = clock.monotonicUs() < hurriedUs ? NEW_STEPS_UNDER_WAY_MAX : NEW_HURRIED_STEPS_MAX;
+    if (underWay.size >= most) await Promise.race(underWay);
   }
   await Promise.all(underWay);
   return failed ?? (lastLot && putSurely(node, lastLot, { loose: 'fsync' }));
