@@ -9,6 +9,7 @@
  * So an entry that comes late, below the last id, is known as one that the group never had.
  */
 import { byName } from '../../cluster/coordinator/collections/element-runs.js';
+import { inParts } from '../../cluster/in-parts.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { FieldReader, FieldWriter } from '../../cluster/wire/byte-fields.js';
 import { DeliveryOrder } from './delivery-order.js';
@@ -27,6 +28,7 @@ import {
   PART,
   type StreamParts,
 } from './stream-parts.js';
+import { ITEMS_A_STEP, type Work } from './work.js';
 
 const ID_BYTES = 16;
 const CONSUMER_BYTES = 16;
@@ -144,6 +146,20 @@ export class Group {
   late(entries: () => Iterable<Element>): Ranked<Element> {
     this.#late ??= new Ranked([...this.#missedOf(entries())]);
     return this.#late;
+  }
+
+  get knowsLate(): boolean {
+    return this.#late !== undefined;
+  }
+
+  /** What `late` would have to do first, in steps. */
+  *findLate(entries: Iterable<Element>): Work<void> {
+    const late: Element[] = [];
+    for (const some of inParts(entries, ITEMS_A_STEP)) {
+      late.push(...this.#missedOf(some));
+      if (some.length === ITEMS_A_STEP) yield;
+    }
+    this.#late = new Ranked(late);
   }
 
   /** It has this entry now. */

@@ -1,6 +1,7 @@
 /** How many entries trimming removes, and what becomes of those for which groups still wait. */
 import type { Stream } from './stream.js';
 import { entryId } from './stream-parts.js';
+import { eachOf, ITEMS_A_STEP, type Work } from './work.js';
 
 /** A rough trimming removes whole hundreds, counted from the first entry: as Redis does if entries are small. */
 const ENTRIES_AT_ONCE = 100;
@@ -21,31 +22,35 @@ export interface Trim {
 }
 
 /** Returns how many entries it has removed. */
-export function trimStream(stream: Stream, trim: Trim): number {
+export function* trimStream(stream: Stream, trim: Trim): Work<number> {
   const count = countToTrim(stream, trim);
-  if (trim.unacknowledged === 'kept') return trimAcknowledged(stream, trim, count);
+  if (trim.unacknowledged === 'kept') return yield* trimAcknowledged(stream, trim, count);
   if (trim.unacknowledged === 'forgotten') {
     let left = count;
     for (const entry of stream.from(0)) {
-      if (left-- === 0) break;
+      if (left === 0) break;
       stream.acknowledgeAll(entryId(entry));
+      if (--left > 0 && left % ITEMS_A_STEP === 0) yield;
     }
   }
-  stream.trim(count);
+  for (let left = count; left > 0; left -= ITEMS_A_STEP) {
+    if (left < count) yield;
+    stream.trim(Math.min(left, ITEMS_A_STEP));
+  }
   return count;
 }
 
 /** Removes the first entries that all groups have acknowledged, at most so many. */
-function trimAcknowledged(stream: Stream, { to }: Trim, count: number): number {
+function* trimAcknowledged(stream: Stream, { to }: Trim, count: number): Work<number> {
   const last = 'id' in to ? count : stream.countUpTo(stream.readByAll);
   const ranks: number[] = [];
   let rank = 0;
   for (const entry of stream.from(0)) {
     if (ranks.length === count || rank === last) break;
     if (!stream.isAwaited(entryId(entry), entry)) ranks.push(rank);
-    rank++;
+    if (++rank % ITEMS_A_STEP === 0) yield;
   }
-  for (const place of ranks.toReversed()) stream.trim(1, place);
+  yield* eachOf(ranks.toReversed(), (place) => stream.trim(1, place));
   return ranks.length;
 }
 

@@ -7,8 +7,9 @@ import { type Insertion, Producers } from './producers.js';
 import { StreamCounts } from './stream-counts.js';
 import { Group } from './stream-group.js';
 import { HIGHEST_ID, LOWEST_ID } from './stream-id.js';
-import { entryId, entryValue, PART, StreamParts, splitGroupPart } from './stream-parts.js';
+import { entryId, entryValue, entryWriter, PART, StreamParts, splitGroupPart } from './stream-parts.js';
 import { WithGap } from './with-gap.js';
+import { eachOf, type Work } from './work.js';
 
 export class Stream implements Open {
   readonly #entries: WithGap;
@@ -149,6 +150,13 @@ export class Stream implements Open {
     return this.between(LOWEST_ID, id);
   }
 
+  /** Of the entries up to an id, the last one that each node has added. A group that has had these counts as having had all. */
+  *lastOfEach(id: string): Work<Iterable<Element>> {
+    const last = new Map<string, Element>();
+    yield* eachOf(this.upTo(id), (entry) => last.set(entryWriter(entry), entry));
+    return last.values();
+  }
+
   /** The entries behind one id, up to another one. */
   *between(start: string, end: string): Generator<Element, void> {
     if (start >= end) return;
@@ -226,13 +234,18 @@ export class Stream implements Open {
     return group?.exists ? group : undefined;
   }
 
-  /** There must be none of this name. It begins behind `lastId`. */
-  createGroup(name: string, lastId: string, entriesRead: number | undefined): void {
+  /** There must be none of this name. It begins behind `lastId`. `had`: as `lastOfEach` gives them. */
+  createGroup(
+    name: string,
+    lastId: string,
+    entriesRead: number | undefined,
+    had: Iterable<Element> = this.upTo(lastId),
+  ): void {
     this.create();
     this.#groups.get(name)?.destroy();
     const group = new Group(name, this.#parts);
     this.#groups.set(name, group);
-    group.moveTo(lastId, entriesRead, this.upTo(lastId));
+    group.moveTo(lastId, entriesRead, had);
   }
 
   /** Returns whether it was there. */

@@ -1,6 +1,6 @@
 /** Commands that read a list, or change it anywhere. */
 import { LIST } from '../../collections/list.js';
-import { ITEMS_A_STEP } from '../../collections/work.js';
+import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
@@ -79,11 +79,11 @@ export const listCommands: readonly CommandRow[] = [
     complexity: 'O(N) where N is the number of elements to traverse before seeing the value pivot.',
     summary: 'Insert a value before or behind another one of a list',
     check: (args) => (['BEFORE', 'AFTER'].includes(keyword(args[2])) ? undefined : SYNTAX_ERROR),
-    run(list, { args, out }) {
+    *run(list, { args, out }) {
       let index = 0;
       for (const value of list.from(0)) {
         if (value.equals(args[3])) break;
-        index++;
+        if (++index % ITEMS_A_STEP === 0) yield;
       }
       const isFound = index < list.size;
       if (isFound) list.insert(keyword(args[2]) === 'BEFORE' ? index : index + 1, args[4]);
@@ -96,19 +96,21 @@ export const listCommands: readonly CommandRow[] = [
     complexity: 'O(N+M) where N is the length of the list and M is the number of elements removed.',
     summary: 'Remove a value from a list, everywhere or so many times from one end',
     check: (args) => (parseInt64(args[2]) === undefined ? NOT_AN_INTEGER : undefined),
-    run(list, { args, out }) {
+    *run(list, { args, out }) {
       const count = Number(parseInt64(args[2]) ?? 0n);
       const isBack = count < 0;
       const most = count === 0 ? Number.POSITIVE_INFINITY : Math.abs(count);
       const found: number[] = [];
       let index = isBack ? list.size - 1 : 0;
+      let compared = 0;
       for (const value of list.from(index, isBack)) {
         if (value.equals(args[3])) found.push(index);
         if (found.length === most) break;
         index += isBack ? -1 : 1;
+        if (++compared % ITEMS_A_STEP === 0) yield;
       }
       // The last ones first, so that the other indexes stay right.
-      for (const at of isBack ? found : found.reverse()) list.remove(at);
+      yield* eachOf(isBack ? found : found.reverse(), (at) => list.remove(at));
       out.integer(found.length);
       return undefined;
     },

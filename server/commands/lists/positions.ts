@@ -1,6 +1,7 @@
 /** `LPOS`. */
 import type { KeyCall } from '../../collections/key-type.js';
 import { LIST, type List } from '../../collections/list.js';
+import { eachOf, ITEMS_A_STEP, type Work } from '../../collections/work.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
@@ -48,7 +49,7 @@ function searchOf(args: readonly Buffer[]): Search | string {
   };
 }
 
-function search(list: List, { rank, isBack, count, most }: Search, wanted: Buffer): number[] {
+function* search(list: List, { rank, isBack, count, most }: Search, wanted: Buffer): Work<number[]> {
   const found: number[] = [];
   const enough = count === 0 ? Number.POSITIVE_INFINITY : (count ?? 1);
   let matches = 0;
@@ -57,17 +58,18 @@ function search(list: List, { rank, isBack, count, most }: Search, wanted: Buffe
     if (value.equals(wanted) && ++matches >= rank) found.push(isBack ? list.size - 1 - compared : compared);
     compared++;
     if (found.length === enough || compared === most) break;
+    if (compared % ITEMS_A_STEP === 0) yield;
   }
   return found;
 }
 
-function answerPositions(list: List, { args, out }: KeyCall): string | undefined {
+function* answerPositions(list: List, { args, out }: KeyCall): Work<string | undefined> {
   const wanted = searchOf(args);
   if (typeof wanted === 'string') return wanted;
-  const found = search(list, wanted, args[2]);
+  const found = yield* search(list, wanted, args[2]);
   if (wanted.count !== undefined) {
     out.array(found.length);
-    for (const index of found) out.integer(index);
+    yield* eachOf(found, (index) => out.integer(index));
   } else if (found[0] === undefined) {
     out.nullBulk();
   } else {

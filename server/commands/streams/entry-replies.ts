@@ -2,6 +2,7 @@
 import type { Element } from '../../../cluster/version/collection.js';
 import { idText } from '../../collections/stream-id.js';
 import { entryFields, entryId } from '../../collections/stream-parts.js';
+import { ITEMS_A_STEP, type Work } from '../../collections/work.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 
 /** Writes an id, what the entry has, and numbers behind it. */
@@ -15,6 +16,17 @@ export function writeEntry(out: ReplyBuffer, entry: Element, numbers: readonly (
 export function writeEntries(out: ReplyBuffer, entries: readonly Element[]): void {
   out.array(entries.length);
   for (const entry of entries) writeEntry(out, entry);
+}
+
+/** As `writeEntries`, of the first so many, which must be there. */
+export function* writeFirst(out: ReplyBuffer, entries: Iterable<Element>, count: number): Work<undefined> {
+  out.array(count);
+  let written = 0;
+  for (const entry of count === 0 ? [] : entries) {
+    writeEntry(out, entry);
+    if (++written === count) return;
+    if (written % ITEMS_A_STEP === 0) yield;
+  }
 }
 
 /** The first ones. */

@@ -6,6 +6,7 @@ import type { Group } from '../../collections/stream-group.js';
 import { idText } from '../../collections/stream-id.js';
 import { entriesReadAt } from '../../collections/stream-lag.js';
 import { entryId } from '../../collections/stream-parts.js';
+import type { Work } from '../../collections/work.js';
 import { firstOf, writeEntries, writeEntry } from './entry-replies.js';
 
 /** For a client that waits for entries while their stream is deleted. */
@@ -19,16 +20,22 @@ function onGroup(run: Run): KeyFunction<Stream> {
   return {
     type: STREAM,
     run(stream, asked) {
-      const [, key, name, , , , , isWaiting] = asked.args.map((word) => word.toString('latin1'));
+      const [, key, name, , id, , , isWaiting] = asked.args.map((word) => word.toString('latin1'));
       const group = stream.group(name ?? '');
       if (group === undefined) {
         if (isWaiting !== '') return stream.size === 0 ? GONE : GROUP_GONE;
         return `NOGROUP No such key '${key}' or consumer group '${name}' in XREADGROUP with GROUP option`;
       }
+      if (id === '>' && !group.knowsLate) return afterLate(run, stream, group, asked);
       run(stream, group, asked);
       return undefined;
     },
   };
+}
+
+function* afterLate(run: Run, stream: Stream, group: Group, asked: KeyCall): Work<undefined> {
+  yield* group.findLate(stream.upTo(group.lastId));
+  run(stream, group, asked);
 }
 
 /**

@@ -2,6 +2,7 @@
 import type { KeyCall, KeyFunction } from '../../collections/key-type.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import { HIGHEST_ID, INVALID_ID, LOWEST_ID, parseId } from '../../collections/stream-id.js';
+import type { Work } from '../../collections/work.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type CommandRow, runSubcommand } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
@@ -15,7 +16,7 @@ const BUSY = 'BUSYGROUP Consumer Group name already exists';
 const UNKNOWN = -1n;
 
 /** Returns the text of an error, before it has changed anything. */
-type Run = (stream: Stream, group: string, asked: KeyCall) => string | undefined;
+type Run = (stream: Stream, group: string, asked: KeyCall) => string | undefined | Work<string | undefined>;
 
 interface Options {
   readonly isMade: boolean;
@@ -55,26 +56,26 @@ function beginning(stream: Stream, argument: Buffer): string | undefined {
   return argument.toString('latin1') === '$' ? stream.lastId : parseId(argument);
 }
 
-const create: Run = (stream, group, { args, out }) => {
+const create: Run = function* (stream, group, { args, out }) {
   const options = readOptions(args, true);
   if (typeof options === 'string') return options;
   if (stream.size === 0 && !options.isMade) return NO_KEY;
   const id = beginning(stream, args[4]);
   if (id === undefined) return INVALID_ID;
   if (stream.group(group) !== undefined) return BUSY;
-  stream.createGroup(group, id, options.entriesRead);
+  stream.createGroup(group, id, options.entriesRead, yield* stream.lastOfEach(id));
   out.ok();
   return undefined;
 };
 
-const setId: Run = (stream, name, { args, out }) => {
+const setId: Run = function* (stream, name, { args, out }) {
   const options = readOptions(args, false);
   if (typeof options === 'string') return options;
   const group = stream.group(name);
   if (group === undefined) return stream.size === 0 ? NO_KEY : noGroup(args);
   const id = { '-': LOWEST_ID, '+': HIGHEST_ID }[args[4].toString('latin1')] ?? beginning(stream, args[4]);
   if (id === undefined) return INVALID_ID;
-  group.moveTo(id, options.entriesRead, stream.upTo(id));
+  group.moveTo(id, options.entriesRead, yield* stream.lastOfEach(id));
   out.ok();
   return undefined;
 };

@@ -12,7 +12,7 @@ import { attemptOrWait, keptCall } from '../blocking.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { type FunctionOfKey, functionSteps, readingFor } from '../on-key.js';
 import { beginAlone, type Steps } from '../steps.js';
-import { firstOf, writeEntries } from './entry-replies.js';
+import { writeFirst } from './entry-replies.js';
 import { CLAIM, GONE, readOfGroup } from './group-reading.js';
 import { type Reading, readReading, streamPositions } from './read-arguments.js';
 
@@ -35,7 +35,12 @@ const readBehind: KeyFunction<Stream> = {
     const rank = behind === LAST ? 0 : stream.countUpTo(behind);
     if (behind === LAST) out.bulk(Buffer.from(stream.lastId, 'latin1'));
     else if (rank >= stream.length) out.nullBulk();
-    else writeEntries(out, firstOf(stream.from(rank), Number(count.toString('latin1')) || stream.length - rank));
+    else
+      return writeFirst(
+        out,
+        stream.from(rank),
+        Math.min(Number(count.toString('latin1')) || Infinity, stream.length - rank),
+      );
     return undefined;
   },
 };

@@ -11,13 +11,14 @@ import {
   parseBound,
   parseId,
 } from '../../collections/stream-id.js';
-import { trimStream } from '../../collections/stream-trim.js';
+import { type Trim, trimStream } from '../../collections/stream-trim.js';
+import type { Work } from '../../collections/work.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
 import { onKey } from '../on-key.js';
 import { readAdding, readTrimming } from './add-arguments.js';
-import { firstOf, writeEntries } from './entry-replies.js';
+import { writeFirst } from './entry-replies.js';
 import { parseIds } from './id-arguments.js';
 
 const EXHAUSTED = 'ERR The stream has exhausted the last possible ID, unable to add more items';
@@ -26,7 +27,7 @@ const NOT_BEHIND = 'ERR The ID specified in XADD is equal or smaller than the ta
 const TOO_LARGE = 'ERR Elements are too large to be stored';
 const NO_SUCH_KEY = 'ERR no such key';
 
-function add(stream: Stream, { args, out, nowMs, place }: KeyCall): string | undefined {
+function add(stream: Stream, { args, out, nowMs, place }: KeyCall): string | undefined | Work<undefined> {
   const adding = readAdding(args);
   if (typeof adding === 'string') return adding;
   const { id: given, ifThere, trim, fieldsAt, insertion } = adding;
@@ -48,9 +49,12 @@ function add(stream: Stream, { args, out, nowMs, place }: KeyCall): string | und
   if (id <= lastId) return NOT_BEHIND;
   stream.add(id, args.slice(fieldsAt));
   if (insertion !== undefined) stream.named(insertion, id, nowMs);
-  if (trim !== undefined) trimStream(stream, trim);
   out.bulkText(idText(id));
-  return undefined;
+  return trim && trimmed(stream, trim);
+}
+
+function* trimmed(stream: Stream, trim: Trim): Work<undefined> {
+  yield* trimStream(stream, trim);
 }
 
 interface Range {
@@ -94,7 +98,7 @@ function ranging(name: string, isBack: boolean, summary: string): CommandRow {
       } else {
         const [first, behind] = [stream.countBefore(start), stream.countUpTo(end)];
         const most = Math.min(count ?? behind - first, behind - first);
-        writeEntries(out, firstOf(stream.from(isBack ? behind - 1 : first, isBack), most));
+        return writeFirst(out, stream.from(isBack ? behind - 1 : first, isBack), Math.max(0, most));
       }
       return undefined;
     },
@@ -195,10 +199,10 @@ export const streamCommands: readonly CommandRow[] = [
       'O(N), with N being the number of evicted entries. Constant times are very small however, since entries are organized in macro nodes containing multiple entries that can be released with a single deallocation.',
     summary: 'Remove the first entries of a stream, down to a length or up to an id',
     check: faultOf(readTrimming),
-    run(stream, { args, out }) {
+    *run(stream, { args, out }) {
       const trim = readTrimming(args);
       if (typeof trim === 'string') return trim;
-      out.integer(trimStream(stream, trim));
+      out.integer(yield* trimStream(stream, trim));
       return undefined;
     },
   }),

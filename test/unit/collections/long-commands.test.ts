@@ -15,7 +15,7 @@ const openWith = openKeysWith(keyFunctions);
 
 /** A large collection. Its scores rise with its names. */
 function opened(type: CollectionType): OpenKey {
-  const elements = Array.from({ length: SIZE }, (_, at): Element => {
+  const elements = Array.from({ length: type === 'stream' ? 0 : SIZE }, (_, at): Element => {
     const value = Buffer.alloc(type === 'set' ? 0 : 8);
     if (type !== 'set') value.writeDoubleLE(at);
     return { name: nameOf(at), value, dot, expiryMs: 0 };
@@ -28,7 +28,18 @@ function opened(type: CollectionType): OpenKey {
     dot,
   };
   const held: KeyHeld = { newest, elements, seen: new Map(), flushedUpTo: 0, nowMs: 1, dot: () => dot };
-  return openWith(held);
+  if (type !== 'stream') return openWith(held);
+  const stream = openWith({ ...held, newest: undefined });
+  const run = (...words: string[]): Buffer =>
+    stream.run(
+      encodeRequest(
+        words.map((word) => Buffer.from(word)),
+        2,
+      ),
+    );
+  for (let at = 1; at <= SIZE; at++) run('xadd', 'key', `${at}-0`, 'f', 'v');
+  run('xgroup', 'key', 'create', 'g', '$');
+  return openWith({ ...held, elements: stream.elements() });
 }
 
 function nameOf(at: number): string {
@@ -52,10 +63,20 @@ const CASES: readonly (readonly [CollectionType, name: string, words: readonly s
   ['zset', 'zpopmax', [`${SIZE - 1}`], 1],
   ['list', 'ltrim', ['0', '0'], 1],
   ['list', 'rpop', [`${SIZE - 1}`], 1],
+  ['list', 'linsert', ['before', 'none', 'new'], SIZE],
+  ['list', 'lrem', ['0', 'none'], SIZE],
+  ['list', 'lpos', ['none'], SIZE],
+  // A stream also has what its node and its group have noted.
+  ['stream', 'xrange', ['-', '+'], SIZE + 2],
+  ['stream', 'xtrim', ['maxlen', '1'], 3],
+  ['stream', 'xadd', ['maxlen', '1', '*', 'f', 'v'], 3],
+  ['stream', 'xgroup', ['create', 'other', '$'], SIZE + 3],
+  ['stream', 'xgroup', ['setid', 'g', '$'], SIZE + 2],
+  ['stream', 'xreadgroup', ['g', 'c', '>', '1', '', ''], SIZE + 2],
 ];
 
 for (const [type, name, words, left] of CASES) {
-  test(`others have their turn during a long ${name}, and its answer is the same`, async (t) => {
+  test(`others have their turn during a long ${name}${name === 'xgroup' ? ` ${words[0]}` : ''}, and its answer is the same`, async (t) => {
     const request = encodeRequest(
       [name, 'key', ...words].map((word) => Buffer.from(word)),
       2,

@@ -8,6 +8,7 @@ import { Stream } from '../../../server/collections/stream.js';
 import type { Group } from '../../../server/collections/stream-group.js';
 import { idOf } from '../../../server/collections/stream-id.js';
 import { trimStream } from '../../../server/collections/stream-trim.js';
+import { workNow } from '../../../server/collections/work.js';
 import { meet, Side } from './side.js';
 
 const IDS = [1, 2, 3, 4, 5, 6].map((ms) => idOf(BigInt(ms), 0n));
@@ -72,7 +73,7 @@ test('a stream that stays at its length looks at no more entries than it removes
     looks++;
     return isAwaited.apply(stream, words);
   };
-  t.is(trimStream(stream, { to: { length: 4_998 }, isRough: false, limit: 0, unacknowledged: 'kept' }), 2);
+  t.is(workNow(trimStream(stream, { to: { length: 4_998 }, isRough: false, limit: 0, unacknowledged: 'kept' })), 2);
   t.is(looks, 2);
 });
 
