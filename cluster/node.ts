@@ -340,6 +340,7 @@ export class ClusterNode {
       smallElementsMax: options.smallElementsMax ?? SMALL_ELEMENTS_MAX,
       openElementsMax: options.openElementsMax ?? Number.POSITIVE_INFINITY,
       remains: new Remains(),
+      isUpgraded: () => this.#upgrade.isOver,
       getLatency: this.#governor.watching(world.latencies.recorder('coordinator get')),
       putLatency: this.#governor.watching(world.latencies.recorder('coordinator put')),
       isMember: (actor) => this.#isMember(actor),

@@ -61,10 +61,14 @@ export class Upgrade {
     return this.#versionMin;
   }
 
+  get isOver(): boolean {
+    return this.#versionMin === VERSION_MAX;
+  }
+
   /** Ends the upgrade as soon as all other nodes can be reached and speak the latest version. */
   watch(peers: PeerSet): void {
     const look = (): void => {
-      if (this.#versionMin === VERSION_MAX || this.#versionMax < VERSION_MAX) return;
+      if (this.isOver || this.#versionMax < VERSION_MAX) return;
       for (const peer of peers.values()) if (!peer.reachable() || peer.version() !== VERSION_MAX) return;
       this.#end();
     };

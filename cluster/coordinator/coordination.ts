@@ -88,6 +88,8 @@ export interface Coordination {
   readonly remains: Remains;
   readonly getLatency: LatencyRecorder;
   readonly putLatency: LatencyRecorder;
+  /** Whether the upgrade of the cluster is over: no node of an earlier release can come. */
+  isUpgraded(): boolean;
   /** Whether an actor belongs to a node that is in the cluster now, as far as this node knows. */
   isMember(actor: ActorId): boolean;
 }

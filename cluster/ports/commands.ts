@@ -4,6 +4,21 @@ import type { FoldedSibling } from '../version/counter-fold.js';
 import type { Written } from '../version/encoded.js';
 import type { Dot, VersionVector } from '../version/object.js';
 
+/** Cursors of scans that go by names are from this one on, and below twice as much. */
+export const NAME_CURSOR_MIN = 2 ** 48;
+
+export interface ScanAsked {
+  readonly cursor: number;
+  readonly count: number;
+}
+
+/** A scan gives the names from `from` on, and before `to` if there is one. `next`: its cursor then. */
+export interface ScanStep {
+  readonly from: string;
+  readonly to: string | undefined;
+  readonly next: number;
+}
+
 /** What commands find. */
 export interface KeyHeld {
   /** The newest value, if it lives. */
@@ -14,6 +29,8 @@ export interface KeyHeld {
   readonly elements?: readonly Element[];
   /** How many elements it has beside these, if they do not matter for what runs. */
   readonly others?: number;
+  /** What the scans that run are to give of `elements`, by their cursors. */
+  readonly scans?: ReadonlyMap<number, ScanStep>;
   /** What deletions of collections under this key have seen. A new collection begins with it. */
   readonly seen: VersionVector;
   /** What was written up to this counter is gone with a flush. */
@@ -107,6 +124,8 @@ export interface OpenWith {
   readonly namesIn?: (request: CommandRequest) => readonly string[] | undefined;
   /** Whether a request only reads the elements that it names, and does not count any. */
   readonly onlyLooks?: (request: CommandRequest) => boolean;
+  /** Undefined: the request is no scan. */
+  readonly scanIn?: (request: CommandRequest) => ScanAsked | undefined;
   /** Whether any few elements do for a request, beside about how many there are. */
   readonly takesSample?: (request: CommandRequest) => boolean;
   /**

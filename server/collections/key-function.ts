@@ -75,10 +75,18 @@ export function openKeysWith(functions: ReadonlyMap<string, KeyFunction>): OpenW
   return Object.assign(open, {
     namesIn: (request: CommandRequest) => namesLookedAt(readRequest(request).args),
     onlyLooks: (request: CommandRequest) => onlyLooks(readRequest(request).args),
+    scanIn(request: CommandRequest) {
+      const { args } = readRequest(request);
+      return functions.get(nameIn(args))?.scanIn?.(args);
+    },
     takesSample: (request: CommandRequest) =>
       [SAMPLE, MOMENT].some((name) => readRequest(request).args[0]?.equals(name)),
     isMerged: (request: CommandRequest) => onlyAdds(readRequest(request).args),
   });
+}
+
+function nameIn([name]: readonly Buffer[]): string {
+  return name === undefined ? '' : binaryText(name).toLowerCase();
 }
 
 function readRequest(request: CommandRequest): Pick<Read, 'args' | 'resp' | 'tellsFacts'> {
@@ -156,7 +164,7 @@ class FunctionsOnKey implements OpenKey {
 
   #read(request: CommandRequest): Read {
     const { args, resp, tellsFacts } = readRequest(request);
-    const name = args[0] === undefined ? '' : binaryText(args[0]).toLowerCase();
+    const name = nameIn(args);
     return { name, args, found: this.#functions.get(name), resp, tellsFacts };
   }
 

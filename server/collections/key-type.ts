@@ -1,5 +1,5 @@
 /** What a key can hold, as the functions of commands see it. */
-import type { Gap, KeyHeld } from '../../cluster/ports/commands.js';
+import type { Gap, KeyHeld, ScanAsked } from '../../cluster/ports/commands.js';
 import {
   type CollectionType,
   collectionClock,
@@ -147,6 +147,7 @@ export interface KeyCall {
   readonly nowMs: number;
   /** See `KeyHeld.place`. */
   readonly place: number;
+  readonly scans?: KeyHeld['scans'];
 }
 
 /** A type, and what a command does with a key of it. */
@@ -157,6 +158,8 @@ export interface KeyFunction<T = unknown> {
    * must not have changed anything. Where it may take long, it is work that comes to that: others have their turn between, if they can.
    */
   run(held: T, asked: KeyCall): string | undefined | Work<string | undefined>;
+  /** Only of a scan. `args`: as `KeyCall` has them. */
+  readonly scanIn?: ((args: readonly Buffer[]) => ScanAsked) | undefined;
 }
 
 /** A collection while a function runs on it. Without elements it is a missing key. */

@@ -79,7 +79,7 @@ export class OnceOpen {
       this.#open = open;
     }
     const { count, savepoint } = this.#writing;
-    const { nowMs, place = 0 } = this.#held;
+    const { nowMs, place = 0, scans } = this.#held;
     this.#wasMissing = type.isMissing(this.#open);
     this.#writing.marks = 0;
     const ended = (error: string | undefined): string | undefined => {
@@ -89,7 +89,7 @@ export class OnceOpen {
       return error;
     };
     try {
-      const error = called.run(this.#open, { args, out, nowMs, place });
+      const error = called.run(this.#open, { args, out, nowMs, place, scans });
       if (typeof error !== 'object') return ended(error);
       return endedLater(error, ended, (thrown) => this.#stopped(thrown, savepoint, before, out));
     } catch (thrown) {

@@ -34,13 +34,14 @@ interface KeyRow<T> extends Omit<CommandRow, 'run'> {
   /** The error for arguments that are wrong whatever the key holds. Redis looks at them before the key. */
   readonly check?: (args: readonly Buffer[]) => string | undefined;
   readonly run: KeyFunction<T>['run'];
+  readonly scanIn?: KeyFunction['scanIn'];
 }
 
 /** A command whose first argument is the key. Whether it writes follows from its flags. */
-export function onKey<T>(type: KeyType<T>, { run, check, ...row }: KeyRow<T>): CommandRow {
+export function onKey<T>(type: KeyType<T>, { run, check, scanIn, ...row }: KeyRow<T>): CommandRow {
   const known = redisCommand(row.name);
   const flags = row.flags ?? known?.flags ?? [];
-  const onKey: KeyFunction<T> = { type, run };
+  const onKey: KeyFunction<T> = { type, run, scanIn };
   const isRandom = known?.tips?.includes('nondeterministic_output') === true;
   const handler = flags.includes('write') ? change : look(onKey, !isRandom);
   const takesMany = known?.arguments?.some(isOrHasMultiple) === true;

@@ -1,10 +1,12 @@
 /** What the first commands on a long collection have to read after a start. */
 import test from 'ava';
+import { NAME_CURSOR_MIN } from '../../cluster/ports/commands.js';
 import { BUFFER } from '../../cluster/replica/replica.js';
 import { STORAGE_KIND, storageKey } from '../../cluster/storage/layout.js';
 import type { MemoryStore } from '../../cluster/storage/memory-store.js';
 import type { ActorId } from '../../cluster/version/actor.js';
 import { encodeObject } from '../../cluster/version/codec.js';
+import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { BUSY_MS } from './busy.js';
 import { readsOf } from './element-reads.js';
 import type { Machine } from './machine.js';
@@ -55,6 +57,8 @@ async function begin(): Promise<{ story: Story; disks: Disks; key: string; lead:
 }
 
 async function stopAll(story: Story): Promise<void> {
+  // Until then a collection that has become long has its rows.
+  await story.pass(SECOND_MS);
   let running = story.machines.length;
   for (const machine of story.machines) machine.stop(() => running--);
   await story.until('all have stopped', () => running === 0);
@@ -79,7 +83,6 @@ test.serial('after an orderly stop nobody counts a long collection before its fi
   await story.run(lead, 'sadd', key, ...MEMBERS);
   await story.run(lead, 'rpush', list, ...MEMBERS.map((member) => member + LONG), 'in', 'one', 'row');
   await story.run(lead, 'rpush', list, 'last', 'ones');
-  await story.pass(SECOND_MS);
   await stopAll(story);
   disks.isHeldUp = true;
   await startAll(story);
@@ -101,7 +104,6 @@ for (const isOlder of [false, true]) {
     t.timeout(BUSY_MS);
     const { story, disks, key, lead } = await begin();
     await story.run(lead, 'sadd', key, ...MEMBERS);
-    await story.pass(SECOND_MS);
     await stopAll(story);
     const name = storageKey(STORAGE_KIND.meta, 0, 0, 'left').toString('latin1');
     const left = story.machines.map(({ disk }) => disk?.rows.get(name));
@@ -147,7 +149,6 @@ test.serial('a row that comes while a collection is opened does not have it read
   t.timeout(BUSY_MS);
   const { story, disks, key, lead } = await begin();
   await story.run(lead, 'sadd', key, ...MEMBERS);
-  await story.pass(SECOND_MS);
   await stopAll(story);
   await startAll(story);
   const { node } = lead;
@@ -168,3 +169,69 @@ test.serial('a row that comes while a collection is opened does not have it read
   t.deepEqual(asked.answer?.split(' ').sort(), [...MEMBERS, 'late'].sort());
   t.deepEqual(reads, [COUNT]);
 });
+
+/** Scans to the end. `between` is called after each step. */
+async function scanned(
+  story: Story,
+  through: Machine,
+  key: string,
+  between?: (step: number) => Promise<unknown>,
+): Promise<string[]> {
+  const found: string[] = [];
+  for (let [cursor, step] = ['0', 0]; step === 0 || cursor !== '0'; step++) {
+    const [next = '0', ...names] = (await story.run(through, 'sscan', key, cursor, 'count', '100')).split(' ');
+    cursor = next;
+    found.push(...names);
+    await between?.(step);
+  }
+  return found;
+}
+
+test.serial(
+  'a scan of a collection that is not open reads only what it gives, and gives each member once',
+  async (t) => {
+    t.timeout(BUSY_MS);
+    const { story, key, lead } = await begin();
+    await story.run(lead, 'sadd', key, ...MEMBERS);
+    await stopAll(story);
+    await startAll(story);
+    const reads = lead.node === undefined ? [] : readsOf(lead.node.replica.elements);
+    const together = [
+      ['sadd', key, 'afirstone'],
+      ['srem', key, 'm0'],
+      ['sscan', key, '0', 'count', '3'],
+    ].map((words) => story.command(story.another(lead), ...words));
+    await story.until('all answers', () => together.every(({ answer }) => answer !== undefined));
+    t.deepEqual(together[2].answer?.split(' ').slice(1).sort(), ['afirstone', 'm1', 'm10']);
+    const found = await scanned(story, story.another(lead), key, (step) =>
+      story.run(lead, 'srem', key, 'afirstone', `a${step}`),
+    );
+    t.deepEqual(found.sort(), ['afirstone', ...MEMBERS.slice(1)].sort());
+    t.true(Math.max(...reads) <= 101, `${reads}`);
+  },
+);
+
+for (const what of ['its lead dies', 'the collection is opened', 'the upgrade is not over'] as const) {
+  test.serial(`a scan gives all members though ${what}`, async (t) => {
+    t.timeout(BUSY_MS);
+    const isOlder = what === 'the upgrade is not over';
+    const story = await Story.begin([STRICT_ROW], 3, {
+      smallElementsMax: 8,
+      protocolVersionMax: isOlder ? VERSION_MAX - 1 : undefined,
+    });
+    const [key, lead, second] = story.key();
+    await story.run(lead, 'sadd', key, ...MEMBERS);
+    await stopAll(story);
+    await startAll(story);
+    const [cursor] = (await story.run(second, 'sscan', key, '0')).split(' ');
+    t.is(Number(cursor) < NAME_CURSOR_MIN, isOlder);
+    const found = await scanned(story, second, key, async (step) => {
+      if (step !== 3) return;
+      if (what === 'its lead dies') lead.crash('process');
+      else await story.run(lead, 'srandmember', key);
+      await story.pass(GONE_MS);
+    });
+    t.deepEqual([...new Set(found)].sort(), MEMBERS.toSorted());
+    t.is(found.length, isOlder ? COUNT : COUNT + 400, 'it begins anew once at most');
+  });
+}

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
-import type { CommandRequest, KeyHeld, OpenKey, OpenWith, Side } from '../../ports/commands.js';
+import type { CommandRequest, KeyHeld, OpenKey, OpenWith, ScanAsked, Side } from '../../ports/commands.js';
 import { StoreError } from '../../ports/store.js';
 import { type Address, elementsOf } from '../../ring/address.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../../version/codec.js';
@@ -47,6 +47,7 @@ import {
   type RowsMade,
 } from './open-collections.js';
 import { Opening, TOO_MANY } from './opening.js';
+import { ScansByName } from './scans-by-name.js';
 
 interface Joined {
   readonly open: OpenCollection;
@@ -70,6 +71,7 @@ export class LargeCollections {
   /** What requests that named elements have used last, by the same name. */
   readonly #named = new Map<string, Pick<OpenCollection, 'headAtMs'>>();
   readonly #agreement: Agreement;
+  readonly #scans: ScansByName;
   readonly grown: LatelyGrown;
 
   constructor(node: Coordination) {
@@ -78,6 +80,7 @@ export class LargeCollections {
     this.writer = new CollectionWriter(node, this.#open, (address) => this.close(address));
     this.grown = new LatelyGrown(node);
     this.#agreement = new Agreement(node);
+    this.#scans = new ScansByName(node);
   }
 
   /** The collection as R replicas have it. `mayLack`: it may have a gap. Only for whoever has the key's turn. */
@@ -104,8 +107,15 @@ export class LargeCollections {
     }
     if (known !== undefined && isSoonRead(this.#node, known)) return undefined;
     const names = new Set<string>();
+    const scans: ScanAsked[] = [];
     let areCounted = false;
     for (const request of requests) {
+      const scan = openWith.scanIn?.(request);
+      if (scan !== undefined && this.#scans.takes(address, scan)) {
+        scans.push(scan);
+        areCounted = true;
+        continue;
+      }
       const some = openWith.takesSample?.(request) ? await this.#firstNames(address) : openWith.namesIn(request);
       if (some === undefined) return undefined;
       if (some.length === 0) areCounted = true;
@@ -116,7 +126,7 @@ export class LargeCollections {
       if (uncounted !== undefined) return uncounted;
     }
     if (this.#open.has(address) && (await this.#isSameEverywhere(address, held))) return undefined;
-    const open = await this.#withNamed(address, held, openWith, names, areCounted);
+    const open = await this.#withNamed(address, held, openWith, names, areCounted, scans);
     return open === 'all' ? undefined : open;
   }
 
@@ -176,14 +186,19 @@ export class LargeCollections {
     openWith: OpenWith,
     names: ReadonlySet<string>,
     areCounted: boolean,
+    scans: readonly ScanAsked[] = [],
   ): Promise<OpenCollection | Failure | 'all'> {
     this.#hide(address, held);
     // Others may have far more than this node, if it has been away. Who does not count them need not wait for that.
     const rows = areCounted ? undefined : Array.from(names, (name) => address.element(name));
     const use = async (own: Summary): Promise<OpenCollection | Failure | 'all' | undefined> => {
-      const named = await readNamed(this.#node, address, held, own, [...names]);
+      const scanned = await this.#scans.read(address, scans);
+      if (scanned === undefined) return 'all';
+      const named = await readNamed(this.#node, address, held, own, [...new Set([...names, ...scanned.names])]);
       if (named === undefined || named === 'all') return named;
-      return 'code' in named ? named : this.#openNamed(address, openWith({ ...held, ...named }), own);
+      return 'code' in named
+        ? named
+        : this.#openNamed(address, openWith({ ...held, ...named, scans: scanned.steps }), own);
     };
     return this.#agreed(address, use, rows);
   }

@@ -55,6 +55,8 @@ export const MISSED_BYTES = 256 * 1024;
 export const HEAD_AGAIN_MS = 1_000;
 /** Of so many collections that are not open a lead remembers when it has written their heads. */
 export const NAMED_MAX = 10_000;
+/** So many cursors of scans by name are remembered: two for each scan. */
+export const CURSORS_MAX = 10_000;
 /** The longest collection that a transaction takes. */
 export const TAKEN_BYTES_MAX = 16 * 1024 * 1024;
 /**

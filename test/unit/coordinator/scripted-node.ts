@@ -179,6 +179,7 @@ export class ScriptedNode {
       smallElementsMax: 512,
       openElementsMax: Number.POSITIVE_INFINITY,
       remains: new Remains(),
+      isUpgraded: () => true,
       getLatency: world.latencies.recorder('coordinator get'),
       putLatency: world.latencies.recorder('coordinator put'),
       isMember: () => true,
