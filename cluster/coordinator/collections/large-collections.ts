@@ -6,8 +6,7 @@ import assert from 'node:assert/strict';
 import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
-import type { CommandRequest, KeyHeld, OpenKey, OpenWith, ScanAsked, Side } from '../../ports/commands.js';
-import { StoreError } from '../../ports/store.js';
+import type { KeyHeld, Side } from '../../ports/commands.js';
 import { type Address, elementsOf } from '../../ring/address.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../../version/codec.js';
 import { type Collection, type Element, encodeCollection } from '../../version/collection.js';
@@ -17,50 +16,46 @@ import { decodeHead } from '../../version/large-collection.js';
 import { type Dot, joinClocks, newerDotFirst } from '../../version/object.js';
 import type { Peer } from '../../wire/peer.js';
 import type { Coordination } from '../coordination.js';
+import { agreed, hide, soon, storeFailure } from './agreed.js';
 import { Agreement, isSame } from './agreement.js';
 import { CollectionWriter, knownRows } from './collection-writer.js';
-import { ElementExpiries } from './element-expiries.js';
 import { elementsIn } from './element-rows.js';
 import { byName } from './element-runs.js';
+import { FewElements } from './few-elements.js';
 import { mergedInto } from './growth.js';
 import { LatelyGrown } from './lately-grown.js';
 import {
-  AGREE_TRIES_MAX,
   CHEAP_ELEMENTS_MAX,
   END_SHARE,
   FOLLOWED_MAX,
   HUGE_SHARE,
   MORE_TIMES,
-  NAMED_MAX,
   OPENED_AT_ONCE,
   RUN_ELEMENT_BYTES,
-  SAMPLE_ROWS,
   TAKEN_BYTES_MAX,
 } from './limits.js';
-import { isSoonRead, readNamed, readSample } from './named-elements.js';
 import {
   type Changes,
   type Found,
   type HeadHeld,
+  NO_HEAD,
   type OpenCollection,
   OpenCollections,
   type RowsMade,
+  UNLIKE_ANY,
+  unused,
 } from './open-collections.js';
 import { Opening, TOO_MANY } from './opening.js';
-import { ScansByName } from './scans-by-name.js';
 
 interface Joined {
   readonly open: OpenCollection;
   readonly changes: Changes;
 }
 
-const NO_HEAD = Buffer.alloc(0);
-const UNLIKE_ANY: Summary = { count: -1, sum: 0 };
 const TOO_LONG: Failure = {
   code: 'Refused',
   reason: `a collection is longer than ${TAKEN_BYTES_MAX} bytes, too long for a transaction`,
 };
-export const NOT_SOON: Failure = { code: 'Overloaded', reason: 'a collection keeps changing while it is read' };
 
 export class LargeCollections {
   readonly #node: Coordination;
@@ -68,10 +63,8 @@ export class LargeCollections {
   readonly writer: CollectionWriter;
   /** Ends when the last huge one is open. Together they might not fit in memory, so they are opened one after the other. */
   #opening: Promise<unknown> = Promise.resolve();
-  /** What requests that named elements have used last, by the same name. */
-  readonly #named = new Map<string, Pick<OpenCollection, 'headAtMs'>>();
   readonly #agreement: Agreement;
-  readonly #scans: ScansByName;
+  readonly few: FewElements;
   readonly grown: LatelyGrown;
 
   constructor(node: Coordination) {
@@ -80,144 +73,17 @@ export class LargeCollections {
     this.writer = new CollectionWriter(node, this.#open, (address) => this.close(address));
     this.grown = new LatelyGrown(node);
     this.#agreement = new Agreement(node);
-    this.#scans = new ScansByName(node);
+    this.few = new FewElements(node, this.#open, this.#agreement);
   }
 
   /** The collection as R replicas have it. `mayLack`: it may have a gap. Only for whoever has the key's turn. */
   async current(address: Address, held: KeyHeld, mayLack = false): Promise<OpenCollection | Failure> {
-    this.#hide(address, held);
-    return this.#agreed(address, async (own) => this.#openAs(address, held, own, mayLack));
-  }
-
-  /**
-   * The collection for requests that look at few of its elements: only with these, and not kept. Undefined: it is open already, or has to be opened.
-   * `onlyReads`: nothing is written unless they do. Only for whoever has the key's turn.
-   */
-  async named(
-    address: Address,
-    held: KeyHeld,
-    requests: readonly CommandRequest[],
-    onlyReads = false,
-  ): Promise<OpenCollection | Failure | undefined> {
-    const { openWith, replica } = this.#node;
-    const known = replica.elements.knownSummary(address);
-    if (openWith?.namesIn === undefined) return undefined;
-    if (requests.length > 0 && requests.every((request) => openWith.takesSample?.(request))) {
-      return this.#sampled(address, held, openWith);
-    }
-    if (known !== undefined && isSoonRead(this.#node, known)) return undefined;
-    const names = new Set<string>();
-    const scans: ScanAsked[] = [];
-    let areCounted = false;
-    for (const request of requests) {
-      const scan = openWith.scanIn?.(request);
-      if (scan !== undefined && this.#scans.takes(address, scan)) {
-        scans.push(scan);
-        areCounted = true;
-        continue;
-      }
-      const some = openWith.takesSample?.(request) ? await this.#firstNames(address) : openWith.namesIn(request);
-      if (some === undefined) return undefined;
-      if (some.length === 0) areCounted = true;
-      for (const name of some) names.add(name);
-    }
-    if (known === undefined && onlyReads && requests.every((request) => openWith.onlyLooks?.(request))) {
-      const uncounted = await this.#uncounted(address, held, openWith, [...names]);
-      if (uncounted !== undefined) return uncounted;
-    }
-    if (this.#open.has(address) && (await this.#isSameEverywhere(address, held))) return undefined;
-    const open = await this.#withNamed(address, held, openWith, names, areCounted, scans);
-    return open === 'all' ? undefined : open;
-  }
-
-  /** After a start nobody knows how many elements there are. Requests that only look at some do not wait for that. */
-  async #uncounted(
-    address: Address,
-    held: KeyHeld,
-    openWith: OpenWith,
-    names: readonly string[],
-  ): Promise<OpenCollection | undefined> {
-    const rows = names.map((name) => address.element(name));
-    if (!(await this.#agreement.ofRows(address, rows))) return undefined;
-    const named = await readNamed(this.#node, address, held, undefined, names);
-    if (typeof named !== 'object' || 'code' in named) return undefined;
-    return this.#openNamed(address, openWith({ ...held, ...named }), UNLIKE_ANY);
-  }
-
-  /** With some of its elements, for requests that only read. Undefined: it is open, or has so few that it should be. */
-  async #sampled(address: Address, held: KeyHeld, openWith: OpenWith): Promise<OpenCollection | Failure | undefined> {
-    if (this.#open.has(address) && (await this.#isSameEverywhere(address, held))) return undefined;
-    this.#hide(address, held);
-    const open = await this.#agreed(address, async (own) => {
-      const sample = await readSample(this.#node, address, held, own);
-      return sample === 'all' ? sample : this.#openNamed(address, openWith({ ...held, ...sample }), own);
-    });
-    return open === 'all' || ('key' in open && open.key.isMissing) ? undefined : open;
-  }
-
-  /** Undefined: the store fails. Whoever opens the collection will say so. */
-  #firstNames(address: Address): Promise<string[] | undefined> {
-    return this.#node.replica.elements.read(address, { most: SAMPLE_ROWS, isShown: true }).then(
-      (rows) => rows.map(({ name }) => name),
-      () => undefined,
-    );
-  }
-
-  /** Whether what is open here is what R replicas have, as long as nobody has been away. */
-  async #isSameEverywhere(address: Address, held: KeyHeld): Promise<boolean> {
-    this.#hide(address, held);
-    const own = this.#node.replica.elements.knownSummary(address);
-    return own !== undefined && (await this.#agreement.ofAll(address, own, false)) === undefined;
-  }
-
-  /** As `named`, for a collection that is too large to be opened. Requests that look at other elements are refused. */
-  async part(address: Address, held: KeyHeld, requests: readonly CommandRequest[]): Promise<OpenCollection | Failure> {
-    const { openWith } = this.#node;
-    const names = new Set(requests.flatMap((request) => openWith?.namesIn?.(request) ?? []));
-    const open = openWith && (await this.#withNamed(address, held, openWith, names, true));
-    if (open === undefined || open === 'all') return TOO_MANY;
-    if (!('code' in open)) open.key.room = 'part';
-    return open;
-  }
-
-  #withNamed(
-    address: Address,
-    held: KeyHeld,
-    openWith: OpenWith,
-    names: ReadonlySet<string>,
-    areCounted: boolean,
-    scans: readonly ScanAsked[] = [],
-  ): Promise<OpenCollection | Failure | 'all'> {
-    this.#hide(address, held);
-    // Others may have far more than this node, if it has been away. Who does not count them need not wait for that.
-    const rows = areCounted ? undefined : Array.from(names, (name) => address.element(name));
-    const use = async (own: Summary): Promise<OpenCollection | Failure | 'all' | undefined> => {
-      const scanned = await this.#scans.read(address, scans);
-      if (scanned === undefined) return 'all';
-      const named = await readNamed(this.#node, address, held, own, [...new Set([...names, ...scanned.names])]);
-      if (named === undefined || named === 'all') return named;
-      return 'code' in named
-        ? named
-        : this.#openNamed(address, openWith({ ...held, ...named, scans: scanned.steps }), own);
-    };
-    return this.#agreed(address, use, rows);
-  }
-
-  #openNamed(address: Address, key: OpenKey, summary: Summary): OpenCollection {
-    const { name } = address;
-    const before = this.#named.get(name);
-    if (this.#named.size >= NAMED_MAX) this.#named.clear();
-    const headAtMs = before?.headAtMs ?? 0;
-    const filled = { key, runs: undefined, opening: undefined, expiries: new ElementExpiries() };
-    const open: OpenCollection = { ...filled, ...unused(address, summary), head: NO_HEAD, headAtMs };
-    this.#named.set(name, open);
-    return open;
+    return agreed(this.#node, this.#agreement, address, held, async (own) => this.#openAs(address, held, own, mayLack));
   }
 
   /** What R replicas have, without opening it. Only for whoever has the key's turn. */
   async summary(address: Address, held: KeyHeld): Promise<Summary | Failure> {
-    this.#hide(address, held);
-    return this.#agreed(address, async (own) => own);
+    return agreed(this.#node, this.#agreement, address, held, async (own) => own);
   }
 
   /**
@@ -232,8 +98,8 @@ export class LargeCollections {
     isNeeded: boolean,
   ): Promise<OpenCollection | Failure | 'later'> {
     const { elements } = this.#node.replica;
-    this.#hide(address, held);
-    return this.#soon(async () => {
+    hide(this.#node, address, held);
+    return soon(async () => {
       const own = elements.knownSummary(address) ?? (await elements.summary(address));
       const isThere = lead === undefined || isSame(own, theirs) || (await this.#agreement.with(lead, address, own));
       const isLong = theirs.count > this.#node.smallElementsMax;
@@ -258,43 +124,6 @@ export class LargeCollections {
     // Elements of other types need the dots of their rows: what is added to a number counts from there.
     if (open.runs !== undefined) open.made = made;
     this.#open.add(open);
-  }
-
-  /** What deleted collections have left under the key does not count, so it does not matter how far which replica has been swept. */
-  #hide(address: Address, { newest }: KeyHeld): void {
-    if (newest?.kind === LARGE) this.#node.replica.elements.hide(address, decodeHead(newest.value).hidden);
-  }
-
-  /**
-   * Resolves to what `use` makes of the own replica once R replicas have the same, or the same of these `rows`. `use` gives undefined: it has changed
-   * meanwhile.
-   */
-  #agreed<T>(
-    address: Address,
-    use: (own: Summary) => Promise<T | undefined>,
-    rows?: readonly Address[],
-  ): Promise<T | Failure> {
-    const { elements } = this.#node.replica;
-    return this.#soon(async () => {
-      if (rows !== undefined && (await this.#agreement.ofRows(address, rows)))
-        return use(await elements.summary(address));
-      const own = elements.knownSummary(address) ?? (await this.#agreement.counted(address));
-      const failure = await this.#agreement.ofAll(address, own);
-      return failure === 'changed' ? undefined : (failure ?? use(own));
-    });
-  }
-
-  /** What `look` finds, which is called again as long as that is nothing. */
-  async #soon<T>(look: () => Promise<T | undefined>): Promise<T | Failure> {
-    try {
-      for (let tries = 0; tries < AGREE_TRIES_MAX; tries++) {
-        const found = await look();
-        if (found !== undefined) return found;
-      }
-      return NOT_SOON;
-    } catch (error) {
-      return storeFailure(error);
-    }
   }
 
   /**
@@ -485,18 +314,6 @@ export class LargeCollections {
     const { counter, tombstone, ...sibling } = { ...newest, counter: undefined };
     return encodeObject({ clock, siblings: [{ ...sibling, tombstone, kind: COLLECTION, value }] });
   }
-}
-
-function unused(
-  address: Address,
-  summary: Summary,
-): Omit<OpenCollection, 'head' | 'key' | 'runs' | 'expiries' | 'opening'> {
-  return { address, summary, headAtMs: 0, idleSinceMs: undefined, count: 0, changed: new Set() };
-}
-
-function storeFailure(error: unknown): Failure {
-  if (!(error instanceof StoreError)) throw error;
-  return { code: 'StoreFailed', reason: error.message };
 }
 
 /** Whether a row has this write, and no other beside it. */

@@ -13,7 +13,8 @@ import { encodeSuccessor } from '../copies/successor.js';
 import type { KeyMinting, LentKey } from '../leading/runs-turns.js';
 import { HOLD_AGAIN_MS } from '../transaction/limits.js';
 import type { ChangedKey } from '../transaction/taken.js';
-import { type LargeCollections, NOT_SOON } from './large-collections.js';
+import { NOT_SOON } from './agreed.js';
+import type { LargeCollections } from './large-collections.js';
 import { HEAD_AGAIN_MS } from './limits.js';
 import type { HeadHeld, OpenCollection } from './open-collections.js';
 

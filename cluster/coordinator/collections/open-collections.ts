@@ -57,6 +57,17 @@ export interface Found {
 /** What has become of elements, by name. Undefined: deleted. */
 export type Changes = ReadonlyMap<string, Element | undefined>;
 
+export const NO_HEAD = Buffer.alloc(0);
+export const UNLIKE_ANY: Summary = { count: -1, sum: 0 };
+
+/** What a collection has before its first use. */
+export function unused(
+  address: Address,
+  summary: Summary,
+): Omit<OpenCollection, 'head' | 'key' | 'runs' | 'expiries' | 'opening'> {
+  return { address, summary, headAtMs: 0, idleSinceMs: undefined, count: 0, changed: new Set() };
+}
+
 export class OpenCollections {
   readonly #node: Coordination;
   /** By the name of the address. Those that were used last come last. */

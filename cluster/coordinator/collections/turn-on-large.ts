@@ -185,9 +185,9 @@ async function opened(
   const requests = turn.asked.flatMap((asked): readonly CommandRequest[] =>
     asked instanceof AskedCommands ? asked.requests : [],
   );
-  const part = mayBePart ? await large.named(address, held, requests, beside?.isAlone) : undefined;
+  const part = mayBePart ? await large.few.named(address, held, requests, beside?.isAlone) : undefined;
   let open = part ?? (await large.current(address, held, mayBePart));
-  if (open === TOO_MANY && mayBePart) open = await large.part(address, held, requests);
+  if (open === TOO_MANY && mayBePart) open = await large.few.part(address, held, requests);
   limit.stop();
   turn.hasOpened();
   return open;

@@ -96,7 +96,7 @@ for (const { type, value, length, perRow } of KINDS) {
       ),
       request,
     ];
-    const part = await world.timers.until(large.named(owner, held, looks));
+    const part = await world.timers.until(large.few.named(owner, held, looks));
     if (type === 'list') return t.is(part, undefined);
     if (part === undefined || 'code' in part) return t.fail();
     t.deepEqual(few, [[1, ROWS - 1]]);
