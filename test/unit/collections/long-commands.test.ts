@@ -13,6 +13,15 @@ const SIZE = 4 * ITEMS_A_STEP;
 const dot = { actor: '0a'.repeat(8) as ActorId, counter: 1 };
 const openWith = openKeysWith(keyFunctions);
 
+/** The elements of a stream with a group that has had all entries. */
+const OF_STREAM = ((): readonly Element[] => {
+  const stream = openWith({ newest: undefined, seen: new Map(), flushedUpTo: 0, nowMs: 1, dot: () => dot });
+  const bytesOf = (words: readonly string[]): Buffer[] => words.map((word) => Buffer.from(word));
+  for (let at = 1; at <= SIZE; at++) stream.run(encodeRequest(bytesOf(['xadd', 'key', `${at}-0`, 'f', 'v']), 2));
+  stream.run(encodeRequest(bytesOf(['xgroup', 'key', 'create', 'g', '$']), 2));
+  return stream.elements();
+})();
+
 /** A large collection. Its scores rise with its names. */
 function opened(type: CollectionType): OpenKey {
   const elements = Array.from({ length: type === 'stream' ? 0 : SIZE }, (_, at): Element => {
@@ -28,18 +37,7 @@ function opened(type: CollectionType): OpenKey {
     dot,
   };
   const held: KeyHeld = { newest, elements, seen: new Map(), flushedUpTo: 0, nowMs: 1, dot: () => dot };
-  if (type !== 'stream') return openWith(held);
-  const stream = openWith({ ...held, newest: undefined });
-  const run = (...words: string[]): Buffer =>
-    stream.run(
-      encodeRequest(
-        words.map((word) => Buffer.from(word)),
-        2,
-      ),
-    );
-  for (let at = 1; at <= SIZE; at++) run('xadd', 'key', `${at}-0`, 'f', 'v');
-  run('xgroup', 'key', 'create', 'g', '$');
-  return openWith({ ...held, elements: stream.elements() });
+  return openWith(type === 'stream' ? { ...held, elements: OF_STREAM } : held);
 }
 
 function nameOf(at: number): string {
