@@ -218,12 +218,13 @@ test.serial('the last element of a list is found in a row that comes before the 
   const story = await Story.begin([STRICT_ROW], 3, { smallElementsMax: SMALL });
   const [key, first, second] = story.key();
   await story.run(first, 'rpush', key, ...named('', 400));
-  await story.run(first, 'rpush', key, 'one', 'shared', 'row');
+  const shared = Array.from({ length: 30 }, (_, at) => `s${at}`);
+  await story.run(first, 'rpush', key, ...shared);
   // Each has a row of its own, behind the name of the shared one.
-  for (let at = 0; at < 20; at++) await story.run(first, 'linsert', key, 'before', 'shared', `between${at}`);
+  for (const pivot of shared.slice(0, 20)) await story.run(first, 'linsert', key, 'after', pivot, 'between');
   first.crash('process');
   await story.pass(GONE_MS);
   const read = rowsRead(second);
-  t.is(await story.run(second, 'rpop', key, '3'), 'row shared between19');
+  t.is(await story.run(second, 'rpop', key), 's29');
   t.true(read() < 200, `${read()} rows`);
 });
