@@ -289,6 +289,28 @@ test.serial('an increment counts once though what asks for it arrives late', asy
   }
 });
 
+test.serial('changes of all kinds that other nodes ask for wait for a slow script, and count once', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin([LOGGED]);
+  // They come before the lead has noticed that it is slow, or after that.
+  for (const afterMs of [50, SECOND_MS]) {
+    const [key, lead, second, third] = story.key();
+    const script = story.transact(second, [key], async (within) => {
+      await story.later(5 * SECOND_MS);
+      put(within, key, '10');
+    });
+    await story.pass(afterMs);
+    const asked = [
+      story.command(second, 'incrby', key, '1'),
+      story.command(third, 'setnx', key, 'other'),
+      story.command(story.another(lead, second, third), 'incrby', key, '1'),
+    ];
+    await story.until('all', () => [script, ...asked].every(({ answer }) => answer !== undefined));
+    t.deepEqual(asked.map(({ answer }) => answer).sort(), ['11', '12', ':0']);
+    t.is(await story.tells(third, 'get', key), '12');
+  }
+});
+
 test.serial('a slow script ends once though its lead dies that hands its keys over to two new nodes', async (t) => {
   t.timeout(BUSY_MS);
   const story = await Story.begin([LOGGED], 5, { isElastic: true });

@@ -9,7 +9,7 @@ import type { Operate } from '../changes/operation.js';
 import { ASK_AGAIN_MS, ASK_AGAIN_MS_MAX, COMMANDS_A_TURN_MAX } from '../collections/limits.js';
 import { areElsewhere, awaitReply, comeLater, fetchAnswers } from '../collections/long-answers.js';
 import { AskedCommands, type CommandsDone } from '../leading/asked.js';
-import { OPENING } from '../leading/runs-turns.js';
+import { isOpening } from '../leading/runs-turns.js';
 import type { ClientCommand } from './asks-leads.js';
 import { type Carrier, Errand } from './errand.js';
 import { bareReply, type ForwardedReply } from './forwarded.js';
@@ -75,7 +75,7 @@ export class CommandErrand extends Errand {
   }
 
   protected ended({ failure, previous: encoded }: Pick<ForwardedReply, 'failure' | 'previous'>): void {
-    if (failure?.code === 'Overloaded' && failure.reason === OPENING.reason && this.#sendsAgain(this.#commands)) return;
+    if (isOpening(failure) && this.#sendsAgain(this.#commands)) return;
     if (encoded === undefined) this.#answer(failure, this.#answers);
     else if (areElsewhere(encoded)) void this.#fetch(encoded);
     else {

@@ -23,7 +23,7 @@ import type { Peer, ReplyHandler } from '../../wire/peer.js';
 import { VERSION_MIN } from '../../wire/versions.js';
 import type { Change } from '../changes/change.js';
 import { isCommand } from '../changes/command.js';
-import { OBJECT_ANSWERED_MAX } from '../collections/limits.js';
+import { ASK_AGAIN_MS, ASK_AGAIN_MS_MAX, OBJECT_ANSWERED_MAX } from '../collections/limits.js';
 import { coordinate, isLead, isPrimary, leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import { refusesTime } from '../copies/impossible-time.js';
@@ -31,6 +31,7 @@ import { UNHEARD } from '../copies/unheard.js';
 import type { Keys } from '../keys.js';
 import { NOT_LEAD } from '../leading/asked.js';
 import { HOPELESS_MS, LEAD_LOOK_MS, LEAD_MS_MAX } from '../leading/limits.js';
+import { isOpening } from '../leading/runs-turns.js';
 import { RUNS_MAX } from '../limits.js';
 import { isNothingDone, lacksRoom, mayHaveWritten, moreTelling } from '../outcome.js';
 import { countReachable, isReachable } from '../target.js';
@@ -311,6 +312,8 @@ export class ChangeErrand extends Errand {
   readonly change: Change;
   protected readonly onlyReads = false;
   readonly #done: (reply: ForwardedReply) => void;
+  /** Until when it is sent again while its key is busy (monotonic). Undefined: it was sent once. */
+  untilUs: number | undefined;
 
   constructor(road: Carrier, address: Address, change: Change, done: (reply: ForwardedReply) => void) {
     super(road, address);
@@ -319,7 +322,18 @@ export class ChangeErrand extends Errand {
   }
 
   protected ended(reply: ForwardedReply): void {
-    this.#done(reply);
+    if (!isOpening(reply.failure) || !this.#sendsAgain()) this.#done(reply);
+  }
+
+  /** False: that has been tried for long enough. */
+  #sendsAgain(): boolean {
+    const { clock, timers } = this.road.node.world;
+    const nowUs = clock.monotonicUs();
+    const next = new ChangeErrand(this.road, this.address, this.change, this.#done);
+    next.untilUs = this.untilUs ?? nowUs + ASK_AGAIN_MS_MAX * 1000;
+    if (nowUs > next.untilUs) return false;
+    timers.after(ASK_AGAIN_MS, () => next.start());
+    return true;
   }
 }
 

@@ -69,7 +69,8 @@ export class Road implements AsksLeads, Carrier {
   }
 
   handOn({ address, change, asked, again }: Modification, done: (reply: ForwardedReply) => void): void {
-    Object.assign(new ChangeErrand(this, address, change, done), { asked, again }).start();
+    // Who has asked does not wait for a busy key.
+    Object.assign(new ChangeErrand(this, address, change, done), { asked, again, untilUs: 0 }).start();
   }
 
   commands(address: Address, commands: readonly ClientCommand[], isShared: boolean): void {

@@ -9,8 +9,13 @@ import type { LongAnswers } from '../collections/long-answers.js';
 import type { ChangedKey } from '../transaction/taken.js';
 import type { Asked } from './asked.js';
 
-/** The lead reads a large collection, or works on it for long, and has not run these commands of another node. That asks again. */
+/** A transaction has the key for long, or the lead works on a large collection. It has not run what another node has asked for, which asks again. */
 export const OPENING = { code: 'Overloaded', reason: 'a large collection is being read' } as const satisfies Failure;
+
+/** Also of a failure that another node has told. */
+export function isOpening(failure: Failure | undefined): boolean {
+  return failure?.code === OPENING.code && failure.reason === OPENING.reason;
+}
 
 /** A key as its lead gives it to a transaction. */
 export interface GivenKey {

@@ -102,10 +102,9 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
     return areOfCommands === asked instanceof AskedCommands && first?.isJoined === asked.isJoined;
   }
 
-  /** Commands of other nodes that have not run are asked for again. */
+  /** What other nodes have asked for has not run. They ask again, so that it does not count as lost. */
   haveAskedAgain(): void {
     const others = this.asked.filter(({ notAfterUs }) => notAfterUs !== NEVER_US);
-    if (others.length === 0 || !(others[0] instanceof AskedCommands)) return;
     this.asked = this.asked.filter((asked) => !others.includes(asked));
     for (const each of others) each.ended(OPENING, 0, undefined, false);
   }
@@ -421,7 +420,7 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
   isOpening(): void {
     this.#turns.takesLong(this.address);
     // What was written may have taken effect.
-    if (this.#unread === undefined) this.haveAskedAgain();
+    if (this.#unread === undefined && this.asked[0] instanceof AskedCommands) this.haveAskedAgain();
   }
 
   hasOpened(): void {

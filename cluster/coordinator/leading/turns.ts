@@ -31,8 +31,8 @@ import { Turn } from './turn.js';
 
 export class Turns implements RunsTurns {
   readonly #nodeOf: () => Coordination;
-  /** The last turn of each key, while it has not begun. */
-  readonly #waiting = new Map<string, Turn>();
+  /** The turns of each key that have not begun, in their order. */
+  readonly #waiting = new Map<string, Turn[]>();
   /** The keys whose present turn takes long. */
   readonly #busy = new Set<string>();
   readonly longAnswers: LongAnswers;
@@ -46,12 +46,7 @@ export class Turns implements RunsTurns {
 
   run(address: Address, asked: Asked): void {
     const { name } = address;
-    if (
-      this.#busy.size > 0 &&
-      asked.notAfterUs !== NEVER_US &&
-      asked instanceof AskedCommands &&
-      this.#busy.has(name)
-    ) {
+    if (this.#busy.size > 0 && asked.notAfterUs !== NEVER_US && this.#busy.has(name)) {
       asked.ended(OPENING, 0, undefined, false);
       return;
     }
@@ -60,9 +55,11 @@ export class Turns implements RunsTurns {
     counters.coordinated_modifies += asked.count;
     const isFree = keyLines.isFree(name);
     if (isFree && asked.seen !== undefined && this.#runsAtOnce(node, address, asked)) return;
-    if (!isFree && this.#waiting.get(name)?.takes(asked) === true) return;
+    const waiting = isFree ? undefined : this.#waiting.get(name);
+    if (waiting?.at(-1)?.takes(asked) === true) return;
     const turn = new Turn(node, this.#collections(), address, asked, this);
-    if (!isFree) this.#waiting.set(name, turn);
+    if (waiting !== undefined) waiting.push(turn);
+    else if (!isFree) this.#waiting.set(name, [turn]);
     keyLines.enter(name, turn);
   }
 
@@ -99,12 +96,15 @@ export class Turns implements RunsTurns {
   }
 
   begins(turn: Turn, { name }: Address): void {
-    if (this.#waiting.size > 0 && this.#waiting.get(name) === turn) this.#waiting.delete(name);
+    const waiting = this.#waiting.size > 0 ? this.#waiting.get(name) : undefined;
+    const at = waiting?.indexOf(turn) ?? -1;
+    if (at >= 0) waiting?.splice(at, 1);
+    if (waiting?.length === 0) this.#waiting.delete(name);
   }
 
   takesLong({ name }: Address): void {
     this.#busy.add(name);
-    this.#waiting.get(name)?.haveAskedAgain();
+    for (const turn of this.#waiting.get(name)?.slice() ?? []) turn.haveAskedAgain();
   }
 
   isOver({ name }: Address): void {
