@@ -23,3 +23,16 @@ for (const [what, happenings] of Object.entries(SCENES)) {
     }
   });
 }
+
+/** Seeds that have lost an acknowledged append, and when. */
+const FOUND = {
+  'a node comes in to which its stand-in has never had a link': { seed: 150, durationMs: 6_000 },
+  'a node comes in while the links to it are on trial, and is out again at once': { seed: 186, durationMs: 3_000 },
+};
+
+for (const [what, options] of Object.entries(FOUND)) {
+  test.serial(`nothing is lost where ${what}`, async (t) => {
+    t.timeout(BUSY_MS);
+    t.deepEqual((await simulateLeads(options)).violations, []);
+  });
+}

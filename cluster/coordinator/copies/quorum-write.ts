@@ -172,6 +172,7 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
 
   /** One refusal is enough: whoever leads the keys now may have read them already. */
   #refusedAsLead(): void {
+    this.#node.leads.wasRefused();
     this.#answered();
     const answered = this.#acknowledged + this.#acknowledgedBeside;
     const isLedElsewhere = true;

@@ -34,6 +34,8 @@ export interface KnowsLeads {
   countsSeen(placement: Placement, askedUs: number): boolean;
   /** HOT PATH. Notices that this node has stood still, also before any timer has run again. */
   look(): void;
+  /** Another node has refused what this one wrote as a lead. It leads nothing until it has heard from all in reach who is in. */
+  wasRefused(): void;
   /** This node's store fails: others lead its keys for a while. */
   stepBack(): void;
 }

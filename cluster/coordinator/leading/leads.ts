@@ -89,6 +89,8 @@ export class Leads implements KnowsLeads {
   #news = 1;
   /** Up to which news each other node knows. */
   readonly #told = new Map<NodeId, number>();
+  /** Those whose last link has not counted yet. */
+  readonly #onTrial = new WeakSet<Peer>();
   readonly #lostLinks: LostLinks;
   #waiting: QueuedChange[] = [];
   #telling: Promise<void> | undefined;
@@ -122,6 +124,7 @@ export class Leads implements KnowsLeads {
     this.#comeIn();
     others.onAdded((peer) => {
       peer.onReachableChange((reachable) => {
+        this.#onTrial.delete(peer);
         if (reachable) this.linked(peer);
         else {
           this.#told.delete(peer.id);
@@ -129,7 +132,10 @@ export class Leads implements KnowsLeads {
         }
       });
       // It may take itself for the lead as long as its own links last: whoever is out hears of it on the first one that stands.
-      peer.onTrial(() => void this.#tell(peer));
+      peer.onTrial(() => {
+        this.#onTrial.add(peer);
+        void this.#tell(peer);
+      });
     });
   }
 
@@ -233,6 +239,10 @@ export class Leads implements KnowsLeads {
     if (isLate) this.#stoodStill();
   }
 
+  wasRefused(): void {
+    this.#stoodStill();
+  }
+
   stepBack(): void {
     const { self } = this.#around;
     if (this.#comesIn !== undefined) return;
@@ -309,9 +319,10 @@ export class Leads implements KnowsLeads {
     this.#wholeAt = this.#stamp;
   }
 
-  /** Directly, or through somebody else. */
+  /** Directly, or through somebody else. Who is in and has had no link yet counts too: it may lead in this node's place. */
   #isInReach(peer: Peer): boolean {
-    return peer.reachable() || this.via(peer.id) !== undefined;
+    const isAwaited = peer.version() === undefined && this.#standings.isIn(peer.id);
+    return peer.reachable() || this.via(peer.id) !== undefined || isAwaited;
   }
 
   #inReach(): Peer[] {
@@ -361,15 +372,20 @@ export class Leads implements KnowsLeads {
   }
 
   #take(standings: readonly Said[]): void {
-    let isOfIn = false;
+    const changed: NodeId[] = [];
     for (const standing of standings) {
       const news = this.#standings.take(standing, this.#news + 1);
       if (news !== undefined) this.#wholeAt = 0;
-      if (news === 'who is in') isOfIn = true;
+      if (news === 'who is in') changed.push(standing.node);
     }
-    if (!isOfIn) return;
+    if (changed.length === 0) return;
     this.#news++;
     this.#stamp++;
+    // It may have come in while its link was on trial. Nobody else tells it that it is out again.
+    for (const id of changed) {
+      const peer = this.#around.others.get(id);
+      if (peer !== undefined && this.#onTrial.has(peer) && this.isOut(id)) void this.#tell(peer);
+    }
     if (!this.#standings.isIn(this.#around.self) && this.#timer !== undefined) {
       this.#ledByOthers();
       this.#comeInLater(COME_IN_MS);

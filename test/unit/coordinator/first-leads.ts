@@ -50,6 +50,8 @@ export class FirstLeads implements KnowsLeads {
 
   look(): void {}
 
+  wasRefused(): void {}
+
   stepBack(): void {
     this.#isOut = true;
   }

@@ -1,5 +1,10 @@
 import test from 'ava';
-import { COME_IN_MS, HAND_OVER_MS_MAX, LOST_AGAIN_MS } from '../../../../cluster/coordinator/leading/limits.js';
+import {
+  COME_IN_MS,
+  HAND_OVER_MS_MAX,
+  LOST_AGAIN_MS,
+  TELL_AGAIN_MS,
+} from '../../../../cluster/coordinator/leading/limits.js';
 import { NOTICE_MS } from '../../../../cluster/wire/limits.js';
 import { SLOT_OF_OWN, SLOT_OF_PEER } from '../scripted-node.js';
 import { LeadingNode, noteOf } from './leading-node.js';
@@ -21,6 +26,34 @@ test('a node leads nothing before all in reach have noted what it knows', async 
   await node.note(first, second);
   t.deepEqual(became, ['begun']);
   t.true(node.leads.leads(node.placement(SLOT_OF_OWN)));
+});
+
+test('a node that is in leads its keys, and is told of others, though there was no link to it yet', async (t) => {
+  const node = new LeadingNode();
+  const [unlinked, linked] = peersOf(node);
+  const version = unlinked.protocolVersion;
+  unlinked.protocolVersion = undefined;
+  linked.turn(true);
+  node.tell(linked, { node: unlinked.id, in: 1 });
+  const { became } = node.change(SLOT_OF_OWN);
+  await node.note(linked);
+  t.is(node.leadOf(SLOT_OF_PEER)?.id, unlinked.id);
+  t.deepEqual(became, []);
+  unlinked.protocolVersion = version;
+  unlinked.turn(true);
+  await node.note(...node.peers);
+  await node.world.timers.advance(TELL_AGAIN_MS);
+  await node.note(...node.peers);
+  t.deepEqual(became, ['begun']);
+});
+
+test('a node that was refused as a lead leads nothing before all in reach have answered', async (t) => {
+  const node = await LeadingNode.settled();
+  node.leads.wasRefused();
+  const { became } = node.change(SLOT_OF_OWN);
+  t.deepEqual(became, []);
+  await node.note(...node.peers);
+  t.deepEqual(became, ['begun']);
 });
 
 test('a node that reaches nobody leads at once', async (t) => {
