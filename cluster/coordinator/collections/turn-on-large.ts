@@ -1,6 +1,7 @@
 /** Commands that have their turn on a large collection (`large-collections.ts`), whose elements have rows of their own. */
 import type { Failure } from '../../failure.js';
 import { type CommandRequest, type KeyHeld, NotRead } from '../../ports/commands.js';
+import type { Timer } from '../../ports/timers.js';
 import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { Collection } from '../../version/collection.js';
@@ -86,13 +87,17 @@ async function run(
   const small = beside?.small;
   const joined = small && large.joined(rows, held, small);
   const open = joined?.open ?? rows;
+  /** Of all reads together: each may be short. */
+  let limit: Timer | undefined;
   for (const asked of turn.asked) {
     if (!(asked instanceof AskedCommands)) continue;
     const answers: Buffer[] = [];
     for (const request of asked.requests) {
       const running = answerOf(turn, open, request, 1);
+      if (!Buffer.isBuffer(running)) limit ??= node.world.timers.after(OPENING_MS, () => turn.takesLong());
       const answer = Buffer.isBuffer(running) ? running : await running;
       if (!Buffer.isBuffer(answer)) {
+        limit?.stop();
         large.close(address);
         if (answer === 'changed') turn.runAgain();
         else turn.fail(answer);
@@ -102,6 +107,7 @@ async function run(
     }
     asked.answers = answers;
   }
+  limit?.stop();
   const changed = open.key.changes();
   if (changed === null) {
     large.close(address);
@@ -149,9 +155,7 @@ function answerOf(
 ): Buffer | Promise<Buffer | Failure | 'changed'> {
   const again = async (thrown: unknown): Promise<Buffer | Failure | 'changed'> => {
     if (!(thrown instanceof NotRead)) throw thrown;
-    const limit = turn.node.world.timers.after(OPENING_MS, () => turn.takesLong());
     const failure = await turn.large.readMore(open, thrown.side, often);
-    limit.stop();
     return failure ?? answerOf(turn, open, request, often + 1);
   };
   try {
