@@ -79,7 +79,7 @@ export async function happen(stage: Stage, kinds: readonly Happening[]): Promise
   const { small, chance } = stage;
   while (!small.isOver) {
     await pass(small, chance.below(CALM_US_MAX));
-    if (!small.cluster.isWhole()) continue;
+    if (small.isOver || !small.cluster.isWhole()) continue;
     const kind = chance.pick(kinds);
     small.trace.line('all', `${kind} begins`);
     await HAPPENINGS[kind](stage);
