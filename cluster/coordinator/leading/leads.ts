@@ -185,7 +185,7 @@ export class Leads implements KnowsLeads {
     const { address } = change;
     const placement = address && this.#around.placementOf(address);
     if (placement === undefined || this.leads(placement)) change.begin();
-    else if (this.#isSlow || !this.#isLead(placement)) change.goesElsewhere?.();
+    else if (this.#isSlow || this.#isStopped || !this.#isLead(placement)) change.goesElsewhere?.();
     else {
       this.#waiting.push(change);
       void this.#tellAll();

@@ -56,6 +56,13 @@ test('a node that was refused as a lead leads nothing before all in reach have a
   t.deepEqual(became, ['begun']);
 });
 
+test('a node that stops does not wait to lead', async (t) => {
+  const node = await LeadingNode.settled();
+  node.leads.wasRefused();
+  node.leads.stop();
+  t.deepEqual(node.change(SLOT_OF_OWN).became, ['went elsewhere']);
+});
+
 test('a node that reaches nobody leads at once', async (t) => {
   const node = new LeadingNode();
   await node.note();
