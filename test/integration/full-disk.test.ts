@@ -54,7 +54,11 @@ for (const valueBytes of VALUE_BYTES) {
       deleter.disconnect();
 
       (await start()).disconnect();
-      t.is(await ask(node.port, 'DBSIZE'), 0);
+      // Until a node has counted, it goes by the number that it has saved last.
+      await waitUntil('no key is left', READY_MS, async () => {
+        const count = await ask(node.port, 'DBSIZE');
+        return count === 0 || `there are ${count}`;
+      });
       await waitUntil('it has room again', READY_MS, async () => {
         const answer = await ask(node.port, 'SET', 'again', 'x'.repeat(valueBytes)).catch(
           (error: Error) => error.message,

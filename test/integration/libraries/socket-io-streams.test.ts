@@ -139,5 +139,10 @@ test.serial(
     for (const news of [1, 2, 3]) second.to('room').emit('news', news);
     await cluster.revive(VICTIM);
     await hears(t, listener, [1, 2, 3]);
+    // ioredis subscribes again by itself. If the adapter is closed meanwhile, nobody handles that rejection.
+    await waitUntil('the adapter has subscribed again', READY_MS, async () => {
+      const clients = String(await ask(cluster.node(VICTIM).port, 'CLIENT', 'LIST'));
+      return clients.includes(' sub=2 ') || clients;
+    });
   },
 );
