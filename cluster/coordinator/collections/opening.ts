@@ -120,7 +120,7 @@ export class Opening {
       const unread = this.#unread;
       if (unread === undefined) break;
       const { from, to, rowShare } = unread;
-      const most = count >= unread.count ? ALL : Math.ceil(count * rowShare);
+      const most = count >= unread.count ? ALL : Math.max(1, Math.ceil(count * rowShare));
       const read = await this.#read({ from, ...(to !== undefined && { to }), isBack, isShown: true, most });
       if ('code' in read) return read;
       unread.count -= read.count;
