@@ -202,7 +202,7 @@ export class LargeCollections {
     assert(opening !== undefined, 'a collection without rows has a gap');
     const { replica, smallElementsMax } = this.#node;
     const { isUnread } = opening;
-    const count = smallElementsMax * END_SHARE * MORE_TIMES ** often;
+    const count = Math.max(1, smallElementsMax * END_SHARE) * MORE_TIMES ** often;
     if (count >= CHEAP_ELEMENTS_MAX) this.#open.makeRoom(Math.min(count, opening.unreadCount));
     const failure = await opening.readMore(side, count).catch(storeFailure);
     if (failure !== undefined) return failure;
