@@ -7,7 +7,7 @@ import type { Coordination } from '../coordination.js';
 import { agreed, hide } from './agreed.js';
 import type { Agreement } from './agreement.js';
 import { ElementExpiries } from './element-expiries.js';
-import { NAMED_MAX, SAMPLE_ROWS } from './limits.js';
+import { NAMED_MAX, SAMPLE_ROWS, SCANNED_WHOLE_MAX } from './limits.js';
 import { isSoonRead, readNamed, readSample } from './named-elements.js';
 import { NO_HEAD, type OpenCollection, type OpenCollections, UNLIKE_ANY, unused } from './open-collections.js';
 import { TOO_MANY } from './opening.js';
@@ -49,7 +49,7 @@ export class FewElements {
     const scans: ScanAsked[] = [];
     let areCounted = false;
     for (const request of requests) {
-      const scan = openWith.scanIn?.(request);
+      const scan = known !== undefined && known.count <= SCANNED_WHOLE_MAX ? undefined : openWith.scanIn?.(request);
       if (scan !== undefined && this.#scans.takes(address, scan)) {
         scans.push(scan);
         areCounted = true;

@@ -28,6 +28,8 @@ export const END_SHARE = 0.25;
 export const MORE_TIMES = 4;
 /** So many rows of a collection are read for a look at some of its elements. */
 export const SAMPLE_ROWS = 32;
+/** As in Redis, a scan gives so few elements in one step. */
+export const SCANNED_WHOLE_MAX = 128;
 /** From this share of the most open elements on, nothing is added to a list or a stream: it could not be opened any more. */
 export const FULL_SHARE = 0.9;
 /** Collections with more than this share of them are opened one after the other. */
