@@ -6,6 +6,9 @@ import type { CollectionType } from '../version/collection.js';
 export const VERSION_MIN = 5;
 export const VERSION_MAX = 11;
 
+/** The first in which nodes say who leads. */
+export const VERSION_OF_LEADS = 10;
+
 /** A node of version 5 closes a link on which it is asked for a database from this one on. */
 const DATABASES_OF_VERSION_5 = 16;
 
@@ -46,7 +49,7 @@ export function knowsRuns(version: number, type: CollectionType): boolean {
 
 /** Whether a node that speaks `version` says who leads, and heeds it. It also takes FORWARD_TOGETHER. */
 export function knowsLeads(version: number): boolean {
-  return version > 9;
+  return version >= VERSION_OF_LEADS;
 }
 
 /** Whether a node that speaks `version` takes collections of the type `array`. Others close the link. */

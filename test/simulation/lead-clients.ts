@@ -52,11 +52,13 @@ export class LeadClients {
   readonly #small: SmallCluster;
   readonly #deeds: Deed[] = [];
   readonly #holdings: Holding[] = [];
-  readonly #wrongSums: string[] = [];
+  readonly #wrong: string[] = [];
   /** How often each kind of failure was answered. */
   readonly failures = new Map<string, number>();
   #lastToken = 0;
   #moves = 0;
+  /** Beside a node of the first release transactions are not. */
+  #areIsolated = true;
 
   private constructor(small: SmallCluster) {
     this.#small = small;
@@ -73,7 +75,8 @@ export class LeadClients {
   }
 
   /** They work until `end`. `transfer`: whether they move money too. */
-  begin(chance: Prng, transfer = true): void {
+  begin(chance: Prng, transfer = true, areIsolated = true): void {
+    this.#areIsolated = areIsolated;
     for (let client = 0; client < CLIENTS; client++) this.#go(chance.fork(), transfer ? 0 : TRANSFERS);
   }
 
@@ -111,7 +114,7 @@ export class LeadClients {
     }
     const sum = ACCOUNTS.reduce((all, key) => all + Number(final.get(key)), 0);
     return firstOfEach([
-      ...this.#wrongSums,
+      ...this.#wrong,
       ...(sum === ACCOUNTS.length * MONEY ? [] : [`wrong sum at the end: ${sum}`]),
       ...wrongDeeds(this.#deeds, final),
       ...sharedLocks(this.#holdings),
@@ -146,7 +149,7 @@ export class LeadClients {
     if (seen.includes(undefined)) return;
     let isMoved = false;
     const answer = await this.#ask(machine, (session, end) =>
-      transact(session, pair, end, async (within) => {
+      this.#transact(session, pair, end, async (within) => {
         const now = await Promise.all(pair.map((key) => shownIn(within, key)));
         isMoved = now.every((value, each) => value === seen[each]);
         if (!isMoved) return;
@@ -163,14 +166,14 @@ export class LeadClients {
     const startUs = this.#nowUs;
     let values: readonly (string | undefined)[] = [];
     const answer = await this.#ask(machine, (session, end) =>
-      transact(session, ACCOUNTS, end, async (within) => {
+      this.#transact(session, ACCOUNTS, end, async (within) => {
         values = await Promise.all(ACCOUNTS.map((key) => shownIn(within, key)));
       }),
     );
     if (this.#outcomeOf(answer) !== 'done' || values.includes(undefined)) return;
     const sum = values.reduce((all, value) => all + Number(value), 0);
     if (sum === ACCOUNTS.length * MONEY) return;
-    this.#wrongSums.push(`wrong sum: ${sum} at ${machine.host} from ${startUs} to ${this.#nowUs} µs`);
+    this.#wrong.push(`wrong sum: ${sum} at ${machine.host} from ${startUs} to ${this.#nowUs} µs`);
   }
 
   async #lock(machine: Machine, key: string, chance: Prng): Promise<void> {
@@ -193,12 +196,33 @@ export class LeadClients {
 
   async #release(machine: Machine, key: string, value: string): Promise<Outcome> {
     const answer = await this.#ask(machine, (session, end) =>
-      transact(session, [key], end, async (within) => {
+      this.#transact(session, [key], end, async (within) => {
         if ((await shownIn(within, key)) !== value) return;
         runCommand(within, ['del', key], () => undefined);
       }),
     );
     return this.#outcomeOf(answer);
+  }
+
+  /** What runs as one step. It may run more than once, and only the last run counts. */
+  #transact(
+    session: Session,
+    keys: readonly string[],
+    end: (answer: Answer) => void,
+    run: (within: Keys) => Promise<void>,
+  ): void {
+    const wanted = keys.map((key) => ({ address: session.addressOf(DB, Buffer.from(key)), reads: true }));
+    let last: Keys | undefined;
+    const runs = (within: Keys, ended: () => void): void => {
+      last = within;
+      void run(within).then(ended);
+    };
+    session.transact(wanted, runs, (failure) => {
+      if (failure === undefined && last === undefined) this.#wrong.push(`done and never run: at ${this.#nowUs} µs`);
+      if (last !== undefined && last.missing === undefined && this.#areIsolated)
+        this.#wrong.push(`not isolated: at ${this.#nowUs} µs`);
+      end({ failure });
+    });
   }
 
   #outcomeOf(answer: Answer | undefined): Outcome {
@@ -273,21 +297,6 @@ async function settle({ cluster, scheduler }: SmallCluster): Promise<string[]> {
     if (left.length === 0 || scheduler.nowUs >= untilUs) return left;
     await scheduler.run(scheduler.nowUs + SETTLE_LOOK_US);
   }
-}
-
-/** What runs as one step. It may run more than once, and only the last run counts. */
-function transact(
-  session: Session,
-  keys: readonly string[],
-  end: (answer: Answer) => void,
-  run: (within: Keys) => Promise<void>,
-): void {
-  const wanted = keys.map((key) => ({ address: session.addressOf(DB, Buffer.from(key)), reads: true }));
-  session.transact(
-    wanted,
-    (within, ended) => void run(within).then(ended),
-    (failure) => end({ failure }),
-  );
 }
 
 /** Clients wait for a node that has just started, until it has seen another one. */

@@ -3,7 +3,7 @@
  * can make two nodes lead a key at once. Each node is the first primary of some keys, another one of others, and a fallback for the rest.
  */
 import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
-import { takesTransactions } from '../../cluster/wire/versions.js';
+import { takesTransactions, VERSION_MAX } from '../../cluster/wire/versions.js';
 import { LeadClients } from './lead-clients.js';
 import { Prng } from './prng.js';
 import { ROW } from './small-cluster.js';
@@ -240,7 +240,7 @@ export async function runTrouble(trouble: Trouble): Promise<readonly string[]> {
   const story = await Story.begin(rows, nodes, more);
   const clients = await LeadClients.open(story.small);
   await before?.(story);
-  clients.begin(new Prng(seed), transfer);
+  clients.begin(new Prng(seed), transfer, takesTransactions(protocolVersion ?? VERSION_MAX));
   await story.pass(SECOND_MS / 5);
   await happens(story);
   const wrong = await clients.end();

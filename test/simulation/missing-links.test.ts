@@ -3,7 +3,7 @@ import test from 'ava';
 import { BUSY_MS } from './busy.js';
 import type { Machine } from './machine.js';
 import { ROW } from './small-cluster.js';
-import { type Asked, Story } from './story.js';
+import { type Asked, add, Story } from './story.js';
 
 const SECOND_MS = 1_000;
 const LOGGED = { ...ROW, durability: 'log' } as const;
@@ -48,6 +48,26 @@ for (const [how, happens] of Object.entries(MEANWHILE)) {
     );
   });
 }
+
+test.serial('a node that has had no link to a lead since its start does not take it for an old version', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin([LOGGED]);
+  const [x, lead, started] = story.key();
+  const y = story.keyLedBy(story.another(lead, started));
+  started.crash('process');
+  story.cut(lead, started);
+  started.start();
+  await story.pass(3 * SECOND_MS);
+  const isolated: boolean[] = [];
+  const asked = story.transact(started, [x, y], async (within) => {
+    isolated.push(within.missing !== undefined);
+    add(within, x, 1);
+    add(within, y, -1);
+  });
+  await story.until('the transaction', () => asked.answer !== undefined);
+  t.deepEqual([asked.answer, isolated], ['done', [true]]);
+  t.is(await story.tells(started, 'rpush', `{${x}}list`, 'a'), ':1');
+});
 
 test.serial('a node that dies as soon as it is back leaves its keys to others', async (t) => {
   t.timeout(BUSY_MS);

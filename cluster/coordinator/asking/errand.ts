@@ -20,7 +20,6 @@ import type { ObjectBytes } from '../../version/codec.js';
 import { clockEntries, highestCounter } from '../../version/encoded.js';
 import { MalformedFields } from '../../wire/byte-fields.js';
 import type { Peer, ReplyHandler } from '../../wire/peer.js';
-import { VERSION_MIN } from '../../wire/versions.js';
 import type { Change } from '../changes/change.js';
 import { isCommand } from '../changes/command.js';
 import { ASK_AGAIN_MS, ASK_AGAIN_MS_MAX, OBJECT_ANSWERED_MAX } from '../collections/limits.js';
@@ -30,6 +29,7 @@ import { refusesTime } from '../copies/impossible-time.js';
 import { UNHEARD } from '../copies/unheard.js';
 import type { Keys } from '../keys.js';
 import { NOT_LEAD } from '../leading/asked.js';
+import { versionOfLead } from '../leading/earlier-versions.js';
 import { HOPELESS_MS, LEAD_LOOK_MS, LEAD_MS_MAX } from '../leading/limits.js';
 import { isOpening } from '../leading/runs-turns.js';
 import { RUNS_MAX } from '../limits.js';
@@ -115,7 +115,7 @@ export abstract class Errand implements Modification, ReplyHandler {
     const via = lead && node.leads.via(lead.id);
     if (lead?.peer === undefined || !(isReachable(lead) || via !== undefined)) {
       this.#later(lead === undefined || this.#isHopeless() ? HOPELESS_MS : LEAD_MS_MAX);
-    } else if (isKnownTo(lead.peer.version() ?? VERSION_MIN, this)) this.#ask(lead.peer, via);
+    } else if (isKnownTo(versionOfLead(lead.peer), this)) this.#ask(lead.peer, via);
     else this.#fail(OLDER);
   }
 

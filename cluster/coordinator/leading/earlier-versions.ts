@@ -13,15 +13,20 @@ import type { World } from '../../ports/world.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../../wire/queries.js';
-import { knowsLeads, VERSION_MAX } from '../../wire/versions.js';
+import { knowsLeads, VERSION_OF_LEADS } from '../../wire/versions.js';
 import { HAND_OVER_MS_MAX, TELL_AGAIN_MS } from './limits.js';
 
 const BACK = Buffer.of(1);
 const YOURS = Buffer.of(2);
 
-/** Whether a node does not say who leads, nor heeds it. One to which there was no link yet counts by what it has said. */
+/** What a lead speaks at least. One to which there was no link yet leads only because it has said "in", as no earlier version does. */
+export function versionOfLead(lead: Peer): number {
+  return lead.version() ?? VERSION_OF_LEADS;
+}
+
+/** Whether a node does not say who leads, nor heeds it. */
 export function isEarlier(peer: Peer): boolean {
-  return !knowsLeads(peer.version() ?? VERSION_MAX);
+  return !knowsLeads(versionOfLead(peer));
 }
 
 /** Resolves when such a node has ended what it has led in this one's place, or can't be reached. */

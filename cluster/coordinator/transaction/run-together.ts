@@ -43,15 +43,8 @@ async function runSome(node: Coordination, open: readonly Open[]): Promise<reado
   }
   const wanted = eachOnce(open.flatMap(({ keys }) => keys));
   const transaction = wanted.length > TRANSACTION_KEYS_MAX ? undefined : Transaction.on(node, wanted);
-  if (transaction === undefined && open.length === 1) {
-    // So many would hold up everybody. Or nodes of the first release are in the cluster: they know no such turn.
-    for (const { operation } of open) {
-      await operation.run(undefined, true);
-      operation.done(undefined);
-    }
-    return [];
-  }
-  if (transaction === undefined || 'code' in transaction) return fail(node, open, transaction);
+  if (transaction === undefined) return runWithout(node, open);
+  if ('code' in transaction) return fail(node, open, transaction);
   const mayWait = open.length === 1 && !transaction.hasLeads && !wanted.some(({ isGuess }) => isGuess);
   if (mayWait) return runOnTaken(node, open, transaction, await transaction.take());
   const free = await transaction.takeFree();
@@ -62,10 +55,28 @@ async function runSome(node: Coordination, open: readonly Open[]): Promise<reado
     // Whoever has the named keys may need the guessed ones, and could not go on.
     const needed = open.flatMap(({ keys }) => keys.filter(({ isGuess }) => isGuess !== true));
     const next = Transaction.on(node, eachOnce(needed));
-    if (next === undefined || 'code' in next) return fail(node, open, next);
-    return runOnTaken(node, open, next, await next.take());
+    if (next === undefined) return runWithout(node, open);
+    return 'code' in next ? fail(node, open, next) : runOnTaken(node, open, next, await next.take());
   }
   await Promise.all(apart.map((some) => runAll(node, some)));
+  return [];
+}
+
+/** So many keys would hold up everybody. Or a node of the first release leads one: it knows no transactions. */
+async function runWithout(node: Coordination, open: readonly Open[]): Promise<readonly Open[]> {
+  if (open.length > 1) return runApart(node, open);
+  await open[0].operation.run(undefined, true);
+  open[0].operation.done(undefined);
+  return [];
+}
+
+/** Each in a transaction of its own. */
+async function runApart(node: Coordination, open: readonly Open[]): Promise<readonly Open[]> {
+  await Promise.all(
+    inLines(open, needsOf).map(async (line) => {
+      for (const one of line) await runAll(node, [one]);
+    }),
+  );
   return [];
 }
 
@@ -95,7 +106,7 @@ async function runOnTaken(
 }
 
 /** Nothing is written. Returns those that run again. */
-async function fail(node: Coordination, open: readonly Open[], failure: Failure | undefined): Promise<readonly Open[]> {
+async function fail(node: Coordination, open: readonly Open[], failure: Failure): Promise<readonly Open[]> {
   if (failure === LEAD_GONE) {
     await new Promise<void>((resolve) => void node.world.timers.after(LEAD_GONE_MS, resolve));
     const again = open.filter((one) => ++one.leadsGone <= LEADS_GONE_MAX);
@@ -106,14 +117,9 @@ async function fail(node: Coordination, open: readonly Open[], failure: Failure 
     );
     return again;
   }
-  if (open.length > 1) {
-    // It may be for the keys of one of them only.
-    await Promise.all(
-      inLines(open, needsOf).map(async (line) => {
-        for (const one of line) await runAll(node, [one]);
-      }),
-    );
-  } else end(node, open, failure && beforeWriting(failure));
+  // It may be for the keys of one of them only.
+  if (open.length > 1) return runApart(node, open);
+  end(node, open, beforeWriting(failure));
   return [];
 }
 

@@ -25,12 +25,13 @@ import { COLLECTION } from '../../version/kinds.js';
 import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../../wire/limits.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND } from '../../wire/queries.js';
-import { knowsLeads, VERSION_MIN } from '../../wire/versions.js';
+import { knowsLeads, knowsRuns, takesTransactions, VERSION_MAX, VERSION_MIN } from '../../wire/versions.js';
 import type { Stamp } from '../asking/forward-stamp.js';
 import { changedRows } from '../collections/element-rows.js';
 import { areElsewhere, fetchAnswers } from '../collections/long-answers.js';
 import { isPrimary, leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
+import { versionOfLead } from '../leading/earlier-versions.js';
 import { askAnyway } from '../leading/relay.js';
 import { beforeWriting, isNothingDone, ofPart } from '../outcome.js';
 import { countReachable, type Target } from '../target.js';
@@ -430,8 +431,9 @@ function byLead(node: Coordination, wanted: readonly WantedKey[]): Part[] | Fail
   for (const one of wanted) {
     const lead = leadOf(node, one.address);
     if (lead === undefined) return nobody(node, one);
-    if (lead.peer?.takesTransactions() === false) return undefined;
-    const hasRows = isPrimary(node, one.address) && lead.peer?.knowsRuns('list') !== false;
+    const version = lead.peer === undefined ? VERSION_MAX : versionOfLead(lead.peer);
+    if (!takesTransactions(version)) return undefined;
+    const hasRows = isPrimary(node, one.address) && knowsRuns(version, 'list');
     const known = parts.get(lead);
     const key = { address: one.address, reads: one.reads, hasRows };
     if (known === undefined) parts.set(lead, [key]);
