@@ -57,6 +57,8 @@ export class LeadClients {
   readonly failures = new Map<string, number>();
   #lastToken = 0;
   #moves = 0;
+  #movesUnderWay = 0;
+  #areMovesHeld = false;
   /** Beside a node of the first release transactions are not. */
   #areIsolated = true;
 
@@ -78,6 +80,14 @@ export class LeadClients {
   begin(chance: Prng, transfer = true, areIsolated = true): void {
     this.#areIsolated = areIsolated;
     for (let client = 0; client < CLIENTS; client++) this.#go(chance.fork(), transfer ? 0 : TRANSFERS);
+  }
+
+  /** Calls `happens` when no money is on its way. */
+  async betweenTransfers(happens: () => void): Promise<void> {
+    this.#areMovesHeld = true;
+    while (this.#movesUnderWay > 0) await this.#pass(LOOK_US);
+    happens();
+    this.#areMovesHeld = false;
   }
 
   /** How many requests took effect. */
@@ -146,8 +156,9 @@ export class LeadClients {
     const pair = [ACCOUNTS[at] ?? '', ACCOUNTS[(at + 1 + step) % ACCOUNTS.length] ?? ''];
     const seen: (string | undefined)[] = [];
     for (const key of pair) seen.push((await this.#run(machine, ['get', key]))?.told);
-    if (seen.includes(undefined)) return;
+    if (seen.includes(undefined) || this.#areMovesHeld) return;
     let isMoved = false;
+    this.#movesUnderWay++;
     const answer = await this.#ask(machine, (session, end) =>
       this.#transact(session, pair, end, async (within) => {
         const now = await Promise.all(pair.map((key) => shownIn(within, key)));
@@ -159,6 +170,7 @@ export class LeadClients {
         }
       }),
     );
+    this.#movesUnderWay--;
     if (this.#outcomeOf(answer) === 'done' && isMoved) this.#moves++;
   }
 

@@ -1,6 +1,7 @@
 /** What happens to the nodes, one thing after the other, while clients change keys that need one lead. */
 import { leftToSettle } from './all-settled.js';
 import type { Changes } from './changes.js';
+import type { LeadClients } from './lead-clients.js';
 import type { Machine } from './machine.js';
 import type { Prng } from './prng.js';
 import type { SmallCluster } from './small-cluster.js';
@@ -17,6 +18,7 @@ interface Stage {
   readonly small: SmallCluster;
   readonly changes: Changes;
   readonly chance: Prng;
+  readonly clients: Pick<LeadClients, 'betweenTransfers'>;
 }
 
 /** Each resolves when it is over. */
@@ -57,10 +59,23 @@ const HAPPENINGS = {
     await pass(small, chance.below(DOWN_US_MAX));
     machine.start();
   },
-  /** All are killed, and start one after the other, in any order. */
-  async starts({ small, chance }: Stage): Promise<void> {
+  /** A node is killed, and starts again. Its link to one other may come late. */
+  async restart({ small, chance }: Stage): Promise<void> {
+    const [machine, other] = [chance.pick(small.machines), chance.pick(small.machines)];
+    machine.crash('process');
+    await pass(small, chance.below(DOWN_US_MAX));
+    const lateUs = chance.pick([0, chance.below(DOWN_US_MAX)]);
+    small.cluster.network.stall(machine.host, other.host, lateUs);
+    small.cluster.network.stall(other.host, machine.host, lateUs);
+    machine.start();
+    await pass(small, lateUs);
+  },
+  /** All are killed, and start one after the other, in any order. A part of a transaction that is under way could remain. */
+  async starts({ small, chance, clients }: Stage): Promise<void> {
     const left: Machine[] = [...small.machines];
-    for (const machine of left) machine.crash('process');
+    await clients.betweenTransfers(() => {
+      for (const machine of left) machine.crash('process');
+    });
     while (left.length > 0) {
       const [next] = left.splice(chance.below(left.length), 1);
       next?.start();
@@ -70,7 +85,6 @@ const HAPPENINGS = {
 } as const;
 
 export type Happening = keyof typeof HAPPENINGS;
-/** What leaves transactions half done is another question than who leads. */
 export const NOBODY_DIES: readonly Happening[] = ['join', 'leave', 'stall', 'cut'];
 export const ALL_HAPPENINGS = Object.keys(HAPPENINGS) as readonly Happening[];
 

@@ -44,12 +44,9 @@ export async function simulateLeads({ seed, durationMs, happenings, print }: Lea
   const { cluster, scheduler, trace } = small;
   await small.open();
   const clients = await LeadClients.open(small);
-  clients.begin(
-    random.fork(),
-    kinds.every((kind) => NOBODY_DIES.includes(kind)),
-  );
+  clients.begin(random.fork());
   const changes = new Changes(random.fork(), { cluster, scheduler, trace, losses: { mayLose: () => false } });
-  void happen({ small, changes, chance: random.fork() }, kinds);
+  void happen({ small, changes, clients, chance: random.fork() }, kinds);
   await scheduler.run(scheduler.nowUs + durationMs * 1_000);
   const violations = await clients.end();
   return {
