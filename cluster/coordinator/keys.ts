@@ -92,10 +92,10 @@ export interface Keys {
   /** Whether the elements of the collection under the key are open somewhere. Commands that only read then run there too, by `command`. */
   isOpen(address: Address): boolean;
   /**
-   * In a transaction: the collection under a key, if it is open here. `isToChange`: it is opened if need be, and may be changed. Undefined for
-   * whoever asks the cluster.
+   * In a transaction: the collection under a key, if it is open here. `isToChange`: it is opened if need be, and may be changed. `names`: the
+   * caller looks only at these elements, and at how many there are. Undefined for whoever asks the cluster.
    */
-  openKey(address: Address, isToChange: boolean): OpenKey | undefined;
+  openKey(address: Address, isToChange: boolean, names?: readonly string[]): OpenKey | undefined;
   /**
    * Runs a command of the server on a key. The request and the answer are bytes of the server's own.
    */

@@ -84,7 +84,10 @@ export interface OpenKey {
   savepoint(): () => void;
   /** For such a collection: these elements are there too, or others have written them. False: it can't be used any more. */
   take(changes: ReadonlyMap<string, Element | undefined>): boolean;
-  /** For a list or a stream. While it has a gap, all that looks at elements may throw `NotRead`. */
+  /**
+   * While a list or a stream has a gap, all that looks at elements may throw `NotRead`. Other types only count it: whoever runs a request has to
+   * know which elements that needs (`OpenWith.namesIn`).
+   */
   lacks(gap: Gap | undefined): void;
   /** The next commands run at another time. */
   goOn(held: KeyHeld): void;

@@ -1,4 +1,5 @@
 /** Hashes and sets: elements with names. */
+import type { Gap } from '../../cluster/ports/commands.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { added } from '../../cluster/version/sums.js';
 import { ByName } from './by-name.js';
@@ -11,7 +12,7 @@ export class Keyed implements Open {
   /** Only for reading. */
   readonly byName: ByName;
   readonly #writing: Writing;
-  readonly #others: number;
+  #others: number;
 
   /** `others`: see `KeyHeld`. */
   constructor(elements: readonly Element[], writing: Writing, others = 0) {
@@ -64,6 +65,10 @@ export class Keyed implements Open {
     this.#writing.deleted(held);
     this.byName.delete(name);
     return true;
+  }
+
+  lacks(gap: Gap | undefined): void {
+    this.#others = gap?.count ?? 0;
   }
 
   take(changes: Changes): void {

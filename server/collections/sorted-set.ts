@@ -1,5 +1,6 @@
 /** Sorted sets: members in the order of their scores, then of their bytes. */
 import { countFirst } from '../../cluster/count-first.js';
+import type { Gap } from '../../cluster/ports/commands.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { added, type Sums } from '../../cluster/version/sums.js';
 import { ByName } from './by-name.js';
@@ -18,7 +19,7 @@ export class SortedSet implements Open {
   /** Only for reading. Once the members are packed, it has their order too. */
   readonly byName: ByName;
   readonly #writing: Writing;
-  readonly #others: number;
+  #others: number;
   /** The order of few members. Made when it is first needed. */
   #few: Member[] | undefined;
 
@@ -62,6 +63,10 @@ export class SortedSet implements Open {
     this.#writing.deleted(element);
     this.#remove(name);
     return true;
+  }
+
+  lacks(gap: Gap | undefined): void {
+    this.#others = gap?.count ?? 0;
   }
 
   take(changes: Changes): void {

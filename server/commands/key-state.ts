@@ -68,7 +68,7 @@ export function hasNewElements(
   const [newest] = decodeObject(object).siblings;
   if (newest?.kind !== LARGE && newest?.kind !== COLLECTION) return false;
   // What operations of other clients have changed in the same transaction has no rows yet.
-  const open = within.isOpen(address) ? within.openKey(address, false) : undefined;
+  const open = within.isOpen(address) ? within.openKey(address, false, []) : undefined;
   if (open !== undefined && open.changes()?.size !== 0) return true;
   const clock = newest.kind === LARGE ? node.replica.elements.clock(address) : decodeCollection(newest.value).clock;
   return [...clock.values()].some((counter) => counter > moment);

@@ -165,15 +165,16 @@ export function readable<T>({ name, open }: KeyType<T>): Readable<T> {
 
 /**
  * What a key holds, for a command on several keys. An error if it is of another type. A large collection that a transaction has is neither copied
- * nor read anew: whoever gets it may only look at it, and before the transaction writes there.
+ * nor read anew: whoever gets it may only look at it, and before the transaction writes there. `names`: as for `Keys.openKey`.
  */
 export function* openStep<T>(
   server: Server,
   keys: Keys,
   address: Address,
   type: Readable<T>,
+  names?: readonly string[],
 ): Steps<T | Failure | ErrorText> {
-  const open = keys.openKey(address, false);
+  const open = keys.openKey(address, false, names);
   if (open?.type !== undefined && !open.isMissing) {
     return type.see(open.collection, open.type) ?? { error: WRONG_TYPE };
   }

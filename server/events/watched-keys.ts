@@ -157,8 +157,8 @@ export class WatchedKeys implements Keys {
   }
 
   /** What is done to it belongs to a command that tells more of it. */
-  openKey(address: Address, isToChange: boolean): OpenKey | undefined {
-    return isToChange || !this.#witness.looksForMissing ? this.#keys.openKey(address, isToChange) : undefined;
+  openKey(address: Address, isToChange: boolean, names?: readonly string[]): OpenKey | undefined {
+    return isToChange || !this.#witness.looksForMissing ? this.#keys.openKey(address, isToChange, names) : undefined;
   }
 
   command(address: Address, request: CommandRequest, done: CommandDone, read?: LongRead): void {

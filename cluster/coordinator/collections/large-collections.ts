@@ -88,7 +88,7 @@ export class LargeCollections {
 
   /**
    * Takes the collection out, for a transaction of this node, with all that the lead had when it gave the key. `lead`: undefined if that is
-   * this node. Unless it `isNeeded`, one that would have to be read first stays closed. It may have a gap.
+   * this node. Unless it `isNeeded`, one that would have to be read first stays closed. It may have a gap, or go by names.
    */
   async lend(
     address: Address,
@@ -103,8 +103,9 @@ export class LargeCollections {
       const own = elements.knownSummary(address) ?? (await elements.summary(address));
       const isThere = lead === undefined || isSame(own, theirs) || (await this.#agreement.with(lead, address, own));
       const isLong = theirs.count > this.#node.smallElementsMax;
-      if (isThere && isLong && !isNeeded && !this.#open.has(address)) return 'later';
       if (!isThere) return undefined;
+      const closed = this.#open.has(address) || !isLong ? undefined : this.#unread(address, held, isNeeded);
+      if (closed !== undefined) return closed;
       const open = await this.#openAs(
         address,
         held,
@@ -116,9 +117,31 @@ export class LargeCollections {
     });
   }
 
+  /** A collection that is not open, without reading anything. Undefined: that can't be. */
+  #unread(address: Address, held: KeyHeld, isNeeded: boolean): OpenCollection | 'later' | undefined {
+    const { elements } = this.#node.replica;
+    const own = elements.knownSummary(address);
+    const open = own && this.#empty(address, held, own);
+    if (own === undefined || open?.opening.readNone(own) !== true) return isNeeded ? undefined : 'later';
+    elements.follow(address, open.changed);
+    // Nobody remembers when the head was written, but its dot tells.
+    const writtenMs = (held.newest?.dot.counter ?? 0) / 1000;
+    if (writtenMs <= held.nowMs) open.headAtMs = writtenMs;
+    return open;
+  }
+
+  /** Undefined: this node runs no commands. */
+  #empty(address: Address, held: KeyHeld, own: Summary): (OpenCollection & { opening: Opening }) | undefined {
+    const key = this.#node.openWith?.({ ...held, elements: [] });
+    if (key === undefined) return undefined;
+    const head = held.newest?.value ?? NO_HEAD;
+    const opening = new Opening(this.#node, address, held, head, key);
+    return { key, runs: opening.runs, expiries: opening.expiries, opening, head, ...unused(address, own) };
+  }
+
   /** Takes back what was lent. Before anybody uses it, these rows are read again, unless they have become what was `made`. */
   giveBack(address: Address, open: OpenCollection, written: readonly string[], made: RowsMade): void {
-    if (this.#open.has(address) || open.key.changes() === null) return;
+    if (this.#open.has(address) || open.key.changes() === null || open.opening?.goesByNames === true) return;
     for (const row of written) open.changed.add(row);
     if (written.length > 0) open.summary = UNLIKE_ANY;
     // Elements of other types need the dots of their rows: what is added to a number counts from there.
@@ -159,12 +182,10 @@ export class LargeCollections {
       return open;
     }
     this.#open.remove(address);
-    const { openWith, replica } = this.#node;
-    if (openWith === undefined) return { code: 'Refused', reason: 'this node runs no commands on keys' };
-    const head = held.newest?.value ?? NO_HEAD;
-    const opening = new Opening(this.#node, address, held, head, openWith({ ...held, elements: [] }));
-    const { key, runs, expiries } = opening;
-    const fresh: OpenCollection = { key, runs, expiries, opening, head, ...unused(address, own) };
+    const { replica } = this.#node;
+    const fresh = this.#empty(address, held, own);
+    if (fresh === undefined) return { code: 'Refused', reason: 'this node runs no commands on keys' };
+    const { opening, head } = fresh;
     if (!isSame(own, replica.elements.knownSummary(address))) return undefined;
     // What is written while the rows are read is taken over afterwards.
     replica.elements.follow(address, fresh.changed);
@@ -209,6 +230,12 @@ export class LargeCollections {
     if (!replica.elements.isFollowed(address, changed) || [...changed].some(isUnread)) return 'changed';
     if (this.#open.get(address) === open) this.#open.count(open);
     return undefined;
+  }
+
+  /** Reads the rest of a collection that goes by names. What others write meanwhile is taken over before its next use. */
+  readRest({ opening, summary }: OpenCollection): Promise<Failure | undefined> {
+    assert(opening !== undefined, 'a collection without rows goes by names');
+    return this.#readAll(opening, summary).catch(storeFailure);
   }
 
   /** Takes over what others have written since the collection was opened, and what has expired. False: it has to be opened anew. */

@@ -1,6 +1,5 @@
 import type { Failure } from '../../failure.js';
-import type { OpenKey, Side } from '../../ports/commands.js';
-import { whenKnown } from '../../replica/when-known.js';
+import type { CommandRequest, OpenKey, Side } from '../../ports/commands.js';
 import { type Address, elementName, isElement } from '../../ring/address.js';
 import { encodeSeen } from '../../version/collection.js';
 import { dotAt, siblingsOffset, type Written } from '../../version/encoded.js';
@@ -14,8 +13,9 @@ import type { KeyMinting, LentKey } from '../leading/runs-turns.js';
 import { HOLD_AGAIN_MS } from '../transaction/limits.js';
 import type { ChangedKey } from '../transaction/taken.js';
 import { NOT_SOON } from './agreed.js';
+import { knownRows } from './collection-writer.js';
 import type { LargeCollections } from './large-collections.js';
-import { HEAD_AGAIN_MS } from './limits.js';
+import { HEAD_AGAIN_MS, NAMED_READS_MAX, NAMED_TIMES } from './limits.js';
 import type { HeadHeld, OpenCollection } from './open-collections.js';
 
 const SPOILED: Failure = { code: 'Overloaded', reason: 'a command was refused when it had begun' };
@@ -32,6 +32,8 @@ export class LentCollection implements LentKey {
   #written: string[] | undefined;
   readonly #made = new Map<string, Dot>();
   #needed: Side | 'all' | undefined;
+  /** The names of elements that commands have taken for absent, because their rows are not in memory. */
+  readonly #guessed = new Set<string>();
   #readsMore = 0;
   /** Why more of it could not be read. */
   #unreadable: Failure | undefined;
@@ -67,21 +69,57 @@ export class LentCollection implements LentKey {
     if (this.#open.opening?.unreadCount !== 0) this.#needed ??= side;
   }
 
+  prepare(request: CommandRequest): boolean {
+    return this.#open.opening?.goesByNames !== true || this.has(this.#node.openWith?.namesIn?.(request));
+  }
+
+  has(names: readonly string[] | undefined): boolean {
+    const { opening } = this.#open;
+    if (opening?.goesByNames !== true) {
+      if (names === undefined || names.length > 0) this.needs('all');
+      return true;
+    }
+    const guessed = this.#guessed;
+    const areFew = names !== undefined && (names.length + guessed.size) * NAMED_TIMES < opening.unreadCount;
+    if (!areFew || this.#readsMore >= NAMED_READS_MAX) {
+      this.#needed = 'all';
+      return true;
+    }
+    // What a command has written in place of a guess has to be undone first.
+    for (const name of opening.takeNamed(names.filter((name) => !guessed.has(name)))) guessed.add(name);
+    return !names.some((name) => guessed.has(name));
+  }
+
   get isShort(): boolean {
     return this.#needed !== undefined;
   }
 
   async readMore(goesOn: () => void): Promise<Failure | undefined> {
-    const needed = this.#needed;
-    if (needed === undefined || this.#unreadable !== undefined) return this.#unreadable;
+    if ((this.#needed === undefined && this.#guessed.size === 0) || this.#unreadable !== undefined)
+      return this.#unreadable;
     const working = this.#node.world.timers.every(HOLD_AGAIN_MS, goesOn);
-    const failure = await (needed === 'all'
-      ? this.#large.readMore(this.#open, 'front', Number.POSITIVE_INFINITY)
-      : this.#large.readMore(this.#open, needed, ++this.#readsMore));
+    const failure = await this.#read(this.#needed);
     working.stop();
+    this.#guessed.clear();
     if (failure === undefined) this.#needed = undefined;
     this.#unreadable = failure === 'changed' ? NOT_SOON : failure;
     return this.#unreadable;
+  }
+
+  /** `needed`: undefined for the elements that were guessed. */
+  async #read(needed: Side | 'all' | undefined): Promise<Failure | 'changed' | undefined> {
+    const open = this.#open;
+    const often = ++this.#readsMore;
+    if (needed === undefined) {
+      const rows = Array.from(this.#guessed, (name) => this.#address.element(name));
+      const failure = await knownRows(this.#node, rows);
+      open.opening?.takeNamed(this.#guessed);
+      return failure;
+    }
+    if (open.opening?.goesByNames === true) return this.#large.readRest(open);
+    return needed === 'all'
+      ? this.#large.readMore(open, 'front', Number.POSITIVE_INFINITY)
+      : this.#large.readMore(open, needed, often);
   }
 
   async rows(hasHead: boolean): Promise<readonly ChangedKey[] | Failure> {
@@ -105,7 +143,7 @@ export class LentCollection implements LentKey {
     const addresses = rows.map(({ address }) => address);
     // They count as written from here on, also if this fails.
     this.#written = addresses.filter(isElement).map(elementName);
-    const unknown = await new Promise<Failure | undefined>((resolve) => whenKnown(replica, addresses, resolve));
+    const unknown = await knownRows(this.#node, addresses);
     if (unknown !== undefined) return unknown;
     const changed: ChangedKey[] = [];
     for (const { address, context, written } of rows) {

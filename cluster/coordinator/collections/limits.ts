@@ -23,6 +23,11 @@ export const OPEN_ELEMENT_BYTES = 200;
 export const CHEAP_ELEMENTS_MAX = 50_000;
 /** A collection with so many times as many elements as a small one may have is only read as far as commands need it. */
 export const MANY_TIMES_SMALL = 20;
+/**
+ * A transaction reads elements of such a collection by their names while there are so many times as many others, and so often. Then it reads all.
+ */
+export const NAMED_TIMES = 4;
+export const NAMED_READS_MAX = 200;
 /** Of such a list or stream, this share of a small one is read at each end first. Then so many times more, each time that a command needs it. */
 export const END_SHARE = 0.25;
 export const MORE_TIMES = 4;

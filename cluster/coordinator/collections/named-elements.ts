@@ -5,9 +5,10 @@ import { isLiveRecord } from '../../memory/record.js';
 import type { KeyHeld } from '../../ports/commands.js';
 import { whenKnown } from '../../replica/when-known.js';
 import type { Address } from '../../ring/address.js';
+import type { ObjectBytes } from '../../version/codec.js';
 import type { Element } from '../../version/collection.js';
 import { newestDot } from '../../version/encoded.js';
-import { decodeHead } from '../../version/large-collection.js';
+import { decodeHead, type LargeHead } from '../../version/large-collection.js';
 import { isHidden, waits } from '../../version/rows-ahead.js';
 import type { Coordination } from '../coordination.js';
 import { isSame } from './agreement.js';
@@ -17,6 +18,17 @@ import { MANY_TIMES_SMALL, SAMPLE_ROWS } from './limits.js';
 /** Whether a collection has so few elements that it is opened for every command. */
 export function isSoonRead({ smallElementsMax }: Coordination, { count }: Summary): boolean {
   return count < smallElementsMax * MANY_TIMES_SMALL;
+}
+
+/** Whether rows are there whose head has not come. Beside some elements there may be such others, and then the sum does not count either. */
+export function someWait({ replica }: Coordination, address: Address, { hidden }: LargeHead): boolean {
+  for (const [actor, counter] of replica.elements.clock(address)) if (waits(hidden, { actor, counter })) return true;
+  return false;
+}
+
+/** Whether a `Summary` counts this row. */
+export function isCounted(row: ObjectBytes, { hidden }: LargeHead): boolean {
+  return isLiveRecord(row) && !isHidden(hidden, newestDot(row));
 }
 
 /** The elements that are there, and how many the collection has beside them. */
@@ -38,10 +50,7 @@ export async function readNamed(
   const head = decodeHead(newest.value);
   // No client knows names of their elements.
   if (head.type === 'list' || head.type === 'stream') return 'all';
-  // Beside some elements there may be others that wait, and then the sum does not count either.
-  for (const [actor, counter] of replica.elements.clock(address)) {
-    if (waits(head.hidden, { actor, counter })) return 'all';
-  }
+  if (someWait(node, address, head)) return 'all';
   const rows = names.map((name) => [name, address.element(name)] as const);
   const addresses = rows.map(([, row]) => row);
   const failure = await new Promise<Failure | undefined>((resolve) => whenKnown(replica, addresses, resolve));
@@ -53,7 +62,7 @@ export async function readNamed(
     const object = replica.peek(row);
     if (object === undefined) return undefined;
     if (object === null) continue;
-    if (isLiveRecord(object) && !isHidden(head.hidden, newestDot(object))) others--;
+    if (isCounted(object, head)) others--;
     elements.push(...elementsIn(name, Buffer.from(object), head, nowMs).elements);
   }
   return { elements, others };

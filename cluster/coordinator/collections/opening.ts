@@ -1,23 +1,27 @@
 /**
- * Reads the rows of a large collection into a key: all of them, or of a list or a stream those at both ends, and more of these later.
+ * Reads the rows of a large collection into a key: all of them, or some, and more later. Of a list or a stream these are at both ends. Of a hash, a
+ * set or a sorted set they are those that commands name.
  *
  * ```
  *   rows       │ read │ unread                        │ read           │
  *   elements   │ here │ gap: so many, not all are here        │ here   │       a run that is unread may reach beyond the last unread row
  * ```
  */
+import assert from 'node:assert/strict';
 import { beyond } from '../../census/runs.js';
+import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
 import type { KeyHeld, OpenKey, Side } from '../../ports/commands.js';
 import type { ElementRange } from '../../replica/elements.js';
 import type { Address } from '../../ring/address.js';
-import { type Element, STREAM_ENTRY } from '../../version/collection.js';
+import { type CollectionType, type Element, STREAM_ENTRY } from '../../version/collection.js';
 import { decodeHead, type LargeHead } from '../../version/large-collection.js';
 import type { Coordination } from '../coordination.js';
 import { ElementExpiries } from './element-expiries.js';
 import { elementsIn } from './element-rows.js';
 import { ElementRuns, type RowRead } from './element-runs.js';
 import { END_SHARE, MANY_TIMES_SMALL, OPENED_AT_ONCE } from './limits.js';
+import { isCounted, isSoonRead, someWait } from './named-elements.js';
 
 /** The collection can't be opened. Commands that name the elements that they need still work. */
 export const TOO_MANY = {
@@ -26,6 +30,7 @@ export const TOO_MANY = {
 } as const satisfies Failure;
 
 const ALL = Number.POSITIVE_INFINITY;
+const KEYED: readonly CollectionType[] = ['hash', 'set', 'zset'];
 const BEHIND_ENTRIES = String.fromCharCode(STREAM_ENTRY.charCodeAt(0) + 1);
 
 /** Rows that nobody has read yet. */
@@ -53,6 +58,8 @@ export class Opening {
   readonly runs: ElementRuns | undefined;
   readonly #head: LargeHead;
   #unread: Unread | undefined;
+  /** The rows that were read by their names. Undefined: it does not go by names, or has read all. */
+  #named: Set<string> | undefined;
   /** What the key gets next. */
   readonly #some = new Map<string, Element>();
 
@@ -86,8 +93,51 @@ export class Opening {
     this.#give();
   }
 
+  /** What was read by name stays as it is: commands may have changed it. */
   async readAll(): Promise<Failure | undefined> {
-    return failureOf(await this.#read({ most: ALL }));
+    const read = await this.#read({ most: ALL });
+    if ('code' in read) return read;
+    if (this.#named !== undefined) this.key.lacks(undefined);
+    this.#named = undefined;
+    this.#unread = undefined;
+    return undefined;
+  }
+
+  /** Whether it has only the elements that were named. */
+  get goesByNames(): boolean {
+    return this.#named !== undefined;
+  }
+
+  /** From now on it goes by names, and has none of its elements. False: it has to be read whole, or is so short that it should be. */
+  readNone(own: Summary): boolean {
+    const isKeyed = KEYED.includes(this.#head.type);
+    if (!isKeyed || isSoonRead(this.node, own) || someWait(this.node, this.address, this.#head)) return false;
+    this.#named = new Set();
+    this.#unread = { from: '', to: undefined, count: own.count, reach: 0, rowShare: 1 };
+    this.takeNamed([]);
+    return true;
+  }
+
+  /** Gives the key those of these elements whose rows are in memory. Returns the others. Only while it goes by names. */
+  takeNamed(names: Iterable<string>): string[] {
+    const [named, unread] = [this.#named, this.#unread];
+    assert(named !== undefined && unread !== undefined, 'elements are taken by name beside others');
+    const lacking: string[] = [];
+    for (const name of names) {
+      if (named.has(name)) continue;
+      const object = this.node.replica.peek(this.address.element(name));
+      if (object === undefined) {
+        lacking.push(name);
+        continue;
+      }
+      named.add(name);
+      if (object === null) continue;
+      if (isCounted(object, this.#head)) unread.count--;
+      this.#add(name, elementsIn(name, Buffer.from(object), this.#head, this.held.nowMs));
+    }
+    this.#give();
+    this.key.lacks({ from: '', to: '', count: unread.count });
+    return lacking;
   }
 
   /** Undefined: it has to be read whole, or is so short that it should be. The own replica must not change until that has ended. */
@@ -142,6 +192,7 @@ export class Opening {
       const most = Math.min(rest.most, OPENED_AT_ONCE);
       const rows = await replica.elements.read(this.address, { ...rest, most });
       for (const { name, object } of rows) {
+        if (this.#named?.has(name) === true) continue;
         count += this.#add(name, elementsIn(name, object, this.#head, this.held.nowMs));
         if (this.#some.size < OPENED_AT_ONCE) continue;
         if ((this.runs?.size ?? count) > openElementsMax) return TOO_MANY;
@@ -172,8 +223,4 @@ export class Opening {
     this.expiries.add(this.#some.values());
     this.#some.clear();
   }
-}
-
-function failureOf(read: Read | Failure): Failure | undefined {
-  return 'code' in read ? read : undefined;
 }

@@ -1,6 +1,6 @@
 import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
-import type { OpenKey, Side } from '../../ports/commands.js';
+import type { CommandRequest, OpenKey, Side } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { Written } from '../../version/encoded.js';
@@ -43,6 +43,13 @@ export interface LentKey {
   readonly emptied: Written;
   /** Takes note that a command needs elements at this side of the gap of `key`, or all of them. */
   needs(side: Side | 'all'): void;
+  /**
+   * Gives `key` the elements with these names; undefined: all. If that has to wait, it `isShort` from now on. False: some are not in memory, and
+   * count as absent until `readMore`, before which all that was done since has to be undone.
+   */
+  has(names: readonly string[] | undefined): boolean;
+  /** As `has`, for what this request looks at. One that meets a gap throws instead. */
+  prepare(request: CommandRequest): boolean;
   /** Whether it lacks some that are needed. */
   readonly isShort: boolean;
   /** Reads these. `goesOn` is called now and then meanwhile. */

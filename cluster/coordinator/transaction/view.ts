@@ -144,9 +144,9 @@ export class View implements Keys {
     return viewed !== undefined && (viewed.lent !== undefined || this.#opened(viewed)?.isMissing === false);
   }
 
-  openKey(address: Address, isToChange: boolean): OpenKey | undefined {
+  openKey(address: Address, isToChange: boolean, names?: readonly string[]): OpenKey | undefined {
     const viewed = this.#viewed(address);
-    viewed?.lent?.needs('all');
+    if (viewed?.lent?.has(names) === false) this.#miss(address);
     if (this.#lacksElements(viewed)) return undefined;
     const key = viewed?.lent?.key ?? viewed?.opened ?? (isToChange ? viewed && this.#opened(viewed) : undefined);
     if (isToChange && key !== undefined) this.#keys.changes(key.savepoint());
@@ -155,6 +155,7 @@ export class View implements Keys {
 
   command(address: Address, request: CommandRequest, done: CommandDone): void {
     const viewed = this.#viewed(address);
+    if (viewed?.lent?.prepare(request) === false) this.#miss(address);
     if (this.#lacksElements(viewed)) {
       done(NOT_TAKEN, undefined);
       return;

@@ -15,16 +15,24 @@ import { type Call, type CommandRow, type Handler, refuse } from '../command.js'
 import { SYNTAX_ERROR } from '../errors.js';
 import { Gather } from '../gather.js';
 import { replyStep } from '../long-reply.js';
-import { opened, openStep, readable } from '../on-key.js';
+import { opened, readable } from '../on-key.js';
 import { AS_MEMBERS, replaceStep } from '../replace-key.js';
 import { inOneStep, type Steps, workStep } from '../steps.js';
 import { difference, intersection, union } from './set-algebra.js';
+import { openSources, type Walks } from './sources.js';
 import { writeMembers } from './write-members.js';
 
-type Combine = (sets: readonly MemberSet[]) => Work<readonly string[]>;
+interface Combine {
+  readonly of: (sets: readonly MemberSet[]) => Work<readonly string[]>;
+  readonly walks: Walks;
+}
+
 type Write = (out: ReplyBuffer, members: readonly string[]) => Work<void>;
 
 const READABLE_SET = readable(SET);
+const INTERSECTION: Combine = { of: intersection, walks: 'smallest' };
+const UNION: Combine = { of: union, walks: 'all' };
+const DIFFERENCE: Combine = { of: difference, walks: 'first' };
 
 /**
  * Combines the sets under these keys, and has `write` write the reply. Large ones are not read, but used where they are open, in one step: others have
@@ -38,7 +46,7 @@ function combineRead(call: Call, keys: readonly Buffer[], combine: Combine, writ
   const found = (sets: readonly (MemberSet | undefined)[]) => sets.filter((set) => set !== undefined);
   const answer = (sets: readonly (MemberSet | undefined)[]): boolean => {
     if (areLarge) combineInOneStep(call, addresses, combine, write);
-    else workNow(write(slot.out, workNow(combine(found(sets)))));
+    else workNow(write(slot.out, workNow(combine.of(found(sets)))));
     return !areLarge;
   };
   const gather = new Gather<MemberSet>(call, keys.length, answer, (sets) =>
@@ -58,9 +66,9 @@ function combineRead(call: Call, keys: readonly Buffer[], combine: Combine, writ
 function combineInOneStep(call: Call, addresses: readonly Address[], combine: Combine, write: Write): void {
   let reply = (): void => undefined;
   function* steps(within: Keys): Steps<number | string | Failure> {
-    const sets = yield* openSets(call.server, within, addresses);
+    const sets = yield* openSets(call.server, within, addresses, combine);
     if (!Array.isArray(sets)) return sets;
-    const members = yield* workStep(combine(sets));
+    const members = yield* workStep(combine.of(sets));
     reply = yield* replyStep(call.slot, members.length, (out) => write(out, members));
     return members.length;
   }
@@ -85,7 +93,7 @@ const interCard: Handler = (call) => {
   if (typeof asked === 'string') return refuse(server, slot, asked);
   if (refusesKeys(call, 2)) return;
   const { keys, countMax } = asked;
-  const upTo: Combine = (sets) => intersection(sets, countMax);
+  const upTo: Combine = { ...INTERSECTION, of: (sets) => intersection(sets, countMax) };
   combineRead(call, args.slice(2, 2 + keys), upTo, writeCount);
 };
 
@@ -130,15 +138,14 @@ function stored(combine: Combine): Handler {
 }
 
 /** The sets under these keys, or the text of an error. */
-function* openSets(server: Server, within: Keys, addresses: readonly Address[]): Steps<MemberSet[] | string | Failure> {
-  const sets: MemberSet[] = [];
-  for (const address of addresses) {
-    const set = yield* openStep(server, within, address, READABLE_SET);
-    if ('error' in set) return set.error;
-    if ('code' in set) return set;
-    server.statistics.countLookup(set.size > 0);
-    sets.push(set);
-  }
+function* openSets(
+  server: Server,
+  within: Keys,
+  addresses: readonly Address[],
+  { walks }: Combine,
+): Steps<MemberSet[] | string | Failure> {
+  const sets = yield* openSources(server, within, addresses, READABLE_SET, walks);
+  if (Array.isArray(sets)) for (const { size } of sets) server.statistics.countLookup(size > 0);
   return sets;
 }
 
@@ -150,9 +157,9 @@ function* store(
   sources: readonly Address[],
   combine: Combine,
 ): Steps<number | string | Failure> {
-  const sets = yield* openSets(server, within, sources);
+  const sets = yield* openSets(server, within, sources, combine);
   if (!Array.isArray(sets)) return sets;
-  const members = yield* workStep(combine(sets));
+  const members = yield* workStep(combine.of(sets));
   const failed = yield* replaceStep(within, target, AS_MEMBERS, members);
   if (failed === undefined) return members.length;
   return 'error' in failed ? failed.error : failed;
@@ -168,7 +175,7 @@ export const combinationCommands: readonly CommandRow[] = [
     name: 'sinter',
     complexity: INTERSECTION_COST,
     summary: 'Get the members that are in all of several sets',
-    run: answered(intersection),
+    run: answered(INTERSECTION),
   },
   {
     name: 'sintercard',
@@ -181,25 +188,25 @@ export const combinationCommands: readonly CommandRow[] = [
     name: 'sinterstore',
     complexity: INTERSECTION_COST,
     summary: 'Store the members that are in all of several sets. It is one step',
-    run: stored(intersection),
+    run: stored(INTERSECTION),
   },
-  { name: 'sunion', complexity: SUM_COST, summary: 'Get the members of several sets', run: answered(union) },
+  { name: 'sunion', complexity: SUM_COST, summary: 'Get the members of several sets', run: answered(UNION) },
   {
     name: 'sunionstore',
     complexity: SUM_COST,
     summary: 'Store the members of several sets in one. It is one step',
-    run: stored(union),
+    run: stored(UNION),
   },
   {
     name: 'sdiff',
     complexity: SUM_COST,
     summary: 'Get the members of a set that are in none of the others',
-    run: answered(difference),
+    run: answered(DIFFERENCE),
   },
   {
     name: 'sdiffstore',
     complexity: SUM_COST,
     summary: 'Store the members of a set that are in none of the others. It is one step',
-    run: stored(difference),
+    run: stored(DIFFERENCE),
   },
 ];

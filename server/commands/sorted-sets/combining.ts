@@ -12,7 +12,8 @@ import { keyword, parseInt64 } from '../arguments/words.js';
 import { type CommandRow, type Handler, refuse } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
 import { replyStep } from '../long-reply.js';
-import { openStep, type Readable } from '../on-key.js';
+import type { Readable } from '../on-key.js';
+import { openSources, type Walks } from '../sets/sources.js';
 import { inOneStep, type Steps, workStep } from '../steps.js';
 import { AGGREGATES, type Aggregate, difference, intersection, type Scores, type Source, union } from './algebra.js';
 import { storeStep } from './storing.js';
@@ -45,7 +46,10 @@ function counted({ size, names, score }: Scores): Scores {
   return { size, names, score: (name) => (score(name) === undefined ? undefined : 1) };
 }
 
-type Combine = (sources: readonly Source[], options: Options) => Work<readonly Member[]>;
+interface Combine {
+  readonly of: (sources: readonly Source[], options: Options) => Work<readonly Member[]>;
+  readonly walks: Walks;
+}
 
 /** What becomes of the result. */
 type Ending = 'shown' | 'stored' | 'counted';
@@ -106,25 +110,20 @@ function combined(combine: Combine, ending: Ending): Handler {
     const [keys, from] = [Number(count), countAt + 1];
     if (keys > args.length - from) return refuse(server, slot, SYNTAX_ERROR);
     if (refusesKeys(call, 1)) return;
-    const options = readOptions(args.slice(from + keys), keys, combine === difference, ending);
+    const options = readOptions(args.slice(from + keys), keys, combine === APART, ending);
     const sources = args.slice(from, from + keys).map((key) => connection.addressOf(key));
     const target = ending === 'stored' ? connection.addressOf(args[1]) : undefined;
     let reply: (() => void) | undefined;
     function* steps(within: Keys): Steps<number | string | Failure> {
-      const read: Scores[] = [];
-      for (const address of sources) {
-        const scores = yield* openStep(server, within, address, SCORES);
-        if ('error' in scores) return scores.error;
-        if ('code' in scores) return scores;
-        read.push(scores);
-      }
+      const read = yield* openSources(server, within, sources, SCORES, combine.walks);
+      if (!Array.isArray(read)) return read;
       // Redis looks at the keys before it looks at the options.
       if (typeof options === 'string') return options;
       const given = read.map((scores, index) => ({
         scores: options.counts ? counted(scores) : scores,
         weight: options.weights[index] ?? 1,
       }));
-      const found = yield* workStep(combine(given, options));
+      const found = yield* workStep(combine.of(given, options));
       if (ending === 'shown') {
         const members = yield* workStep(sorted(found, inOrderOfScores));
         reply = yield* replyStep(slot, members.length, (out) => writeMembers(out, members, options.showsScores));
@@ -141,8 +140,12 @@ function combined(combine: Combine, ending: Ending): Handler {
   };
 }
 
-const together: Combine = (sources, { aggregate }) => union(sources, aggregate);
-const common: Combine = (sources, { aggregate, countMax }) => intersection(sources, aggregate, countMax);
+const TOGETHER: Combine = { of: (sources, { aggregate }) => union(sources, aggregate), walks: 'all' };
+const COMMON: Combine = {
+  of: (sources, { aggregate, countMax }) => intersection(sources, aggregate, countMax),
+  walks: 'smallest',
+};
+const APART: Combine = { of: difference, walks: 'first' };
 const SUM_COST =
   'O(N)+O(M*log(M)) with N being the sum of the sizes of the sets, and M the number of members in the result.';
 const COMMON_COST =
@@ -161,7 +164,7 @@ export const combiningCommands: readonly CommandRow[] = [
     complexity: SUM_COST,
     summary: 'Get the members of several sorted sets. It is one step',
     takesMany: true,
-    run: combined(together, 'shown'),
+    run: combined(TOGETHER, 'shown'),
   },
   {
     name: 'zinter',
@@ -169,7 +172,7 @@ export const combiningCommands: readonly CommandRow[] = [
     complexity: COMMON_COST,
     summary: 'Get the members that are in all of several sorted sets. It is one step',
     takesMany: true,
-    run: combined(common, 'shown'),
+    run: combined(COMMON, 'shown'),
   },
   {
     name: 'zdiff',
@@ -177,7 +180,7 @@ export const combiningCommands: readonly CommandRow[] = [
     complexity: SUM_COST,
     summary: 'Get the members of a sorted set that are in none of the others. It is one step',
     takesMany: true,
-    run: combined(difference, 'shown'),
+    run: combined(APART, 'shown'),
   },
   {
     name: 'zintercard',
@@ -185,7 +188,7 @@ export const combiningCommands: readonly CommandRow[] = [
     complexity: COMMON_COST,
     summary: 'Count the members that are in all of several sorted sets. It is one step',
     takesMany: true,
-    run: combined(common, 'counted'),
+    run: combined(COMMON, 'counted'),
   },
   {
     name: 'zunionstore',
@@ -193,7 +196,7 @@ export const combiningCommands: readonly CommandRow[] = [
     complexity: SUM_COST,
     summary: 'Store the members of several sorted sets in one. It is one step',
     takesMany: true,
-    run: combined(together, 'stored'),
+    run: combined(TOGETHER, 'stored'),
   },
   {
     name: 'zinterstore',
@@ -201,7 +204,7 @@ export const combiningCommands: readonly CommandRow[] = [
     complexity: COMMON_COST,
     summary: 'Store the members that are in all of several sorted sets. It is one step',
     takesMany: true,
-    run: combined(common, 'stored'),
+    run: combined(COMMON, 'stored'),
   },
   {
     name: 'zdiffstore',
@@ -209,6 +212,6 @@ export const combiningCommands: readonly CommandRow[] = [
     complexity: SUM_COST,
     summary: 'Store the members of a sorted set that are in none of the others. It is one step',
     takesMany: true,
-    run: combined(difference, 'stored'),
+    run: combined(APART, 'stored'),
   },
 ];
