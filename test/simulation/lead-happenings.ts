@@ -72,8 +72,9 @@ const HAPPENINGS = {
   },
   /** All are killed, and start one after the other, in any order. A part of a transaction that is under way could remain. */
   async starts({ small, chance, clients }: Stage): Promise<void> {
-    const left: Machine[] = [...small.machines];
+    const left: Machine[] = [];
     await clients.betweenTransfers(() => {
+      if (!small.isOver) left.push(...small.machines);
       for (const machine of left) machine.crash('process');
     });
     while (left.length > 0) {

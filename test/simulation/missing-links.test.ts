@@ -69,6 +69,20 @@ test.serial('a node that has had no link to a lead since its start does not take
   t.is(await story.tells(started, 'rpush', `{${x}}list`, 'a'), ':1');
 });
 
+test.serial('a question for keys that comes after the end of its transaction does not hold them up', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin([LOGGED]);
+  const [key, lead, asking] = story.key();
+  const lateMs = 1.8 * SECOND_MS;
+  story.delay(asking, lead, lateMs);
+  story.delay(lead, asking, lateMs);
+  const first = story.transact(asking, [key], async (within) => add(within, key, 1));
+  await story.pass(lateMs + SECOND_MS);
+  const second = story.transact(lead, [key], async (within) => add(within, key, 1));
+  await story.pass(SECOND_MS);
+  t.deepEqual([first.answer, second.answer], ['done', 'done']);
+});
+
 test.serial('a node that dies as soon as it is back leaves its keys to others', async (t) => {
   t.timeout(BUSY_MS);
   const story = await Story.begin([LOGGED]);

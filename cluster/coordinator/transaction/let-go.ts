@@ -3,7 +3,7 @@ import { QUERY_KIND } from '../../wire/queries.js';
 import type { Coordination } from '../coordination.js';
 import { askAnyway } from '../leading/relay.js';
 import type { Target } from '../target.js';
-import { LET_GO_AGAIN_MS, TRANSACTION_MS_MAX } from './limits.js';
+import { LET_GO_AGAIN_MS, TRANSACTION_MS_MAX, TRANSACTIONS_LOOK_MS } from './limits.js';
 import { encodeQuestion, type TransactionQuestion } from './message.js';
 
 /**
@@ -17,6 +17,18 @@ export async function letGoAt(node: Coordination, lead: Target, id: number, hasW
     await tellOfEnd(node, lead.peer, hasWritten ? ended : { kind: 'let go', ids: [id] });
   } else if (hasWritten) takenKeys.commit(lead.id, id, [], 0, () => undefined);
   else takenKeys.letGo(lead.id, id);
+}
+
+/**
+ * For a lead that has not answered when it was asked for keys. The question may still be on its way, on a link that stands still, and come after
+ * the end. Nobody would give these keys back.
+ */
+export async function keepLettingGo(node: Coordination, peer: Peer, id: number): Promise<void> {
+  const question = encodeQuestion({ kind: 'let go', ids: [id] }, node.routes.partitionCount);
+  for (let ms = 0; ms < TRANSACTION_MS_MAX && !node.takenKeys.hasStopped; ms += TRANSACTIONS_LOOK_MS) {
+    await new Promise<void>((resolve) => void node.world.timers.after(TRANSACTIONS_LOOK_MS, resolve));
+    void askAnyway(node.leads, peer, QUERY_KIND.transaction, question);
+  }
 }
 
 /** Tells a node again and again, until it hears it. */

@@ -18,11 +18,8 @@
  */
 import type { CallFault } from '../../background/peer-calls.js';
 import type { Failure } from '../../failure.js';
-import { type Address, elementsOf, NO_ADDRESS } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
-import { highestCounter, newestKind } from '../../version/encoded.js';
-import { COLLECTION } from '../../version/kinds.js';
-import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../../wire/limits.js';
+import { highestCounter } from '../../version/encoded.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import { knowsLeads, knowsRuns, takesTransactions, VERSION_MAX, VERSION_MIN } from '../../wire/versions.js';
@@ -34,10 +31,10 @@ import type { Coordination } from '../coordination.js';
 import { versionOfLead } from '../leading/earlier-versions.js';
 import { askAnyway } from '../leading/relay.js';
 import { beforeWriting, isNothingDone, ofPart } from '../outcome.js';
-import { countReachable, type Target } from '../target.js';
+import type { Target } from '../target.js';
 import { assumedKey } from './assumed-key.js';
-import { commitAtAll, type Led, ownFirst, type SharedReplicas, sharedReplicas } from './commit-at-all.js';
-import { letGoAt } from './let-go.js';
+import { commitAtAll, type Led, ownFirst, sharedReplicas } from './commit-at-all.js';
+import { keepLettingGo, letGoAt } from './let-go.js';
 import {
   COMMIT_BYTES_MAX,
   COMMIT_LATE_MS,
@@ -49,6 +46,7 @@ import {
   WORK_MS_MAX,
 } from './limits.js';
 import { decodeTaken, encodeQuestion, failureIn, readable, type TransactionQuestion } from './message.js';
+import { nobody, refusalOf } from './refusals.js';
 import { type ChangedKey, GIVEN_AWAY, type Taken, type WantedKey } from './taken.js';
 import { type Lend, ViewedKeys } from './viewed-keys.js';
 import { writeAll } from './write-all.js';
@@ -210,7 +208,12 @@ export class Transaction {
     const isLed = await this.#areKeysHeld();
     const leads = this.#parts.map(({ lead }) => lead);
     const shared = writing.length < 2 || isLong ? undefined : sharedReplicas(this.#node, changed, leads);
-    const refused = this.#silentMs > COMMIT_MS_MAX ? TOO_SLOW : isLed ? this.#refusal(changed, shared) : LEAD_GONE;
+    const refused =
+      this.#silentMs > COMMIT_MS_MAX
+        ? TOO_SLOW
+        : isLed
+          ? refusalOf(this.#node, changed, shared !== undefined)
+          : LEAD_GONE;
     if (refused !== undefined) {
       this.letGo();
       return refused;
@@ -251,16 +254,6 @@ export class Transaction {
     );
     this.letGo(writing);
     return failure;
-  }
-
-  /** Why one of these can't be written now. Shared replicas can all be reached. */
-  #refusal(changed: readonly ChangedKey[], shared: SharedReplicas | undefined): Failure | undefined {
-    for (const each of changed) {
-      const refused = shared === undefined ? unreachable(this.#node, each.address) : undefined;
-      const failure = refused ?? tooLong(this.#node, each) ?? unknownSomewhere(this.#node, each);
-      if (failure !== undefined) return failure;
-    }
-    return undefined;
   }
 
   /**
@@ -345,7 +338,7 @@ export class Transaction {
 
   /** Undefined: the node does not take itself for the lead, or, unless it is to wait for them (`take`), has not given the keys. */
   async #takeAt({ lead, wanted }: Part, kind: 'take' | 'add' | 'more'): Promise<Taken | Failure | undefined> {
-    const { hybridClock, takenKeys } = this.#node;
+    const { hybridClock, leads, takenKeys } = this.#node;
     const { peer } = lead;
     if (peer === undefined) {
       return new Promise((resolve) => {
@@ -362,9 +355,11 @@ export class Transaction {
       asked: hybridClock.next(),
       ...heldOf(this.#node, peer, wanted),
     };
+    const isSent = peer.reachable() || leads.via(peer.id) !== undefined;
     let answer: Buffer | CallFault;
     do answer = await this.#ask(peer, question);
     while (answer === 'timeout' && kind === 'take' && this.#silentMs < TAKE_MS_MAX);
+    if (typeof answer === 'string' && isSent && kind !== 'more') void keepLettingGo(this.#node, peer, this.#id);
     if (answer === 'timeout') return BUSY;
     if (typeof answer === 'string' || answer.length === 0) return undefined;
     const { longAnswers } = this.#node.turns;
@@ -460,34 +455,4 @@ function heldOf(
     return { ...each, held: { fingerprint: object === null ? 0 : replica.fingerprint(address, object), atUs } };
   });
   return { stamp: { process, sentUs: atUs, withinMs }, wanted: held };
-}
-
-/** Why the key can't be written now, as far as this node knows. */
-function unreachable({ keyspaces, routes }: Coordination, address: Address): Failure | undefined {
-  const { n, w, sloppy } = keyspaces.ofRow(address);
-  const { targets, n: primaries } = routes.placement(address.partition, n);
-  const needed = Math.min(w, primaries);
-  const answered = countReachable(targets, 0, sloppy ? targets.length : primaries);
-  return answered < needed ? { code: 'WriteQuorumNotMet', answered, needed, attempted: false } : undefined;
-}
-
-function nobody({ keyspaces }: Coordination, wanted: WantedKey | undefined): Failure {
-  const { w } = keyspaces.ofRow(wanted?.address ?? NO_ADDRESS);
-  return { code: 'WriteQuorumNotMet', answered: 0, needed: w, attempted: false };
-}
-
-/** Why an object can't be written: no other node could get it. */
-function tooLong({ valueBytesMax }: Coordination, { address, object }: ChangedKey): Failure | undefined {
-  const mostBytes = frameBytesMax(valueBytesMax) - FRAME_OVERHEAD_BYTES_MAX;
-  if (address.key.length + object.length <= mostBytes) return undefined;
-  const reason = `it would write ${object.length} bytes in place of another value, and ${mostBytes} are possible: delete that first`;
-  return { code: 'Refused', reason };
-}
-
-/** Why a collection can't be written: a node in the cluster does not know any. */
-function unknownSomewhere({ databases }: Coordination, { address, object }: ChangedKey): Failure | undefined {
-  const older = newestKind(object) === COLLECTION ? databases.missingAt(elementsOf(address.db)) : undefined;
-  return older === undefined
-    ? undefined
-    : { code: 'Refused', reason: `the node ${older} runs a version that has no collections` };
 }
