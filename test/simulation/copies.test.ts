@@ -1,7 +1,6 @@
 /** Staged: a node dies when a large collection has been copied in part. Its rows come first, and its head, without which nobody sees them, last. */
 import test from 'ava';
 import { AHEAD_MS_MAX, NEW_ELEMENTS_AT_ONCE } from '../../cluster/coordinator/collections/limits.js';
-import { WORK_MS_MAX } from '../../cluster/coordinator/transaction/limits.js';
 import { LOT_COLLECTION_MIN } from '../../cluster/replica/limits.js';
 import { newestLiveSibling } from '../../cluster/version/encoded.js';
 import { copyCollection } from '../../server/commands/keys/put-collection.js';
@@ -10,7 +9,7 @@ import { BUSY_MS } from './busy.js';
 import { viewOf } from './disk-view.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';
-import { type Asked, Story } from './story.js';
+import { type Asked, put, Story } from './story.js';
 
 /** Longer than it takes to find a node gone. */
 const GONE_MS = 3_000;
@@ -245,8 +244,9 @@ test.serial(
 );
 
 const SLOW_MS = 600;
+const MINUTE_MS = 60_000;
 
-test.serial('a long copy over slow links ends within the time that a transaction has', async (t) => {
+test.serial('a long copy over slow links ends within a minute', async (t) => {
   t.timeout(BUSY_MS);
   const story = await Story.begin(undefined, 3);
   const [from, copying, ...others] = story.key();
@@ -257,10 +257,23 @@ test.serial('a long copy over slow links ends within the time that a transaction
   }
   await story.pass(GONE_MS);
   const copied = copy(story, copying, from, to);
-  for (let passedMs = 0; passedMs < WORK_MS_MAX && copied.answer === undefined; passedMs += SLOW_MS) {
+  for (let passedMs = 0; passedMs < MINUTE_MS && copied.answer === undefined; passedMs += SLOW_MS) {
     for (const other of others) story.delay(copying, other, SLOW_MS);
     await story.pass(SLOW_MS);
   }
   t.is(copied.answer, 'done');
   t.is(await story.run(copying, 'scard', to), `:${count}`);
+});
+
+test.serial('a transaction that says that it works keeps its keys for minutes', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin(undefined, 3);
+  const [key, , other] = story.key();
+  const asked = story.transact(other, [key], async (within) => {
+    for (let passedMs = 0; passedMs < 2 * MINUTE_MS && within.runsAlone(); passedMs += SLOW_MS)
+      await story.later(SLOW_MS);
+    put(within, key, 'value');
+  });
+  await story.pass(2 * MINUTE_MS + GONE_MS);
+  t.is(asked.answer, 'done');
 });

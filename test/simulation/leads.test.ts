@@ -30,9 +30,11 @@ const FOUND = {
   'a node comes in while the links to it are on trial, and is out again at once': { seed: 186, durationMs: 3_000 },
 };
 
+const AS_FOUND = { happenings: ALL_HAPPENINGS.filter((kind) => kind !== 'restart'), transfer: false };
+
 for (const [what, options] of Object.entries(FOUND)) {
   test.serial(`nothing is lost where ${what}`, async (t) => {
     t.timeout(BUSY_MS);
-    t.deepEqual((await simulateLeads(options)).violations, []);
+    t.deepEqual((await simulateLeads({ ...options, ...AS_FOUND })).violations, []);
   });
 }

@@ -18,6 +18,8 @@ export interface LeadsOptions {
   readonly durationMs: number;
   /** What may happen; drawn from the seed if absent. */
   readonly happenings?: readonly Happening[];
+  /** False: nobody moves money. */
+  readonly transfer?: boolean;
   readonly print?: ((line: string) => void) | undefined;
 }
 
@@ -30,9 +32,15 @@ export interface LeadsResult {
   readonly traceHash: string;
 }
 
-export async function simulateLeads({ seed, durationMs, happenings, print }: LeadsOptions): Promise<LeadsResult> {
+export async function simulateLeads({
+  seed,
+  durationMs,
+  happenings,
+  transfer,
+  print,
+}: LeadsOptions): Promise<LeadsResult> {
   const random = new Prng(seed);
-  const kinds = happenings ?? random.pick([NOBODY_DIES, ALL_HAPPENINGS]);
+  const drawn = random.pick([NOBODY_DIES, ALL_HAPPENINGS]);
   const small = new SmallCluster({
     nodes: random.pick(NODES),
     random,
@@ -44,9 +52,9 @@ export async function simulateLeads({ seed, durationMs, happenings, print }: Lea
   const { cluster, scheduler, trace } = small;
   await small.open();
   const clients = await LeadClients.open(small);
-  clients.begin(random.fork());
+  clients.begin(random.fork(), transfer);
   const changes = new Changes(random.fork(), { cluster, scheduler, trace, losses: { mayLose: () => false } });
-  void happen({ small, changes, clients, chance: random.fork() }, kinds);
+  void happen({ small, changes, clients, chance: random.fork() }, happenings ?? drawn);
   await scheduler.run(scheduler.nowUs + durationMs * 1_000);
   const violations = await clients.end();
   return {

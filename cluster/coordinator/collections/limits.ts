@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { JOURNALED_RECORD_MAX } from '../../journal/limits.js';
 import { LOT_ROWS_MIN } from '../../replica/limits.js';
+import { WORK_MS_MAX, WRITE_MS_MAX } from '../transaction/limits.js';
 
 /** How many commands of one key run and are written together. */
 export const COMMANDS_A_TURN_MAX = 256;
@@ -86,7 +87,7 @@ export const ROWS_WRITTEN_AT_ONCE = 512;
 export const NEW_ELEMENTS_AT_ONCE = 128;
 export const NEW_IN_RUNS_AT_ONCE = 1_024;
 export const NEW_STEPS_UNDER_WAY_MAX = 2;
-/** After this time more steps are under way: a transaction works for a minute at most. */
+/** After this time more steps are under way: others wait for the keys. */
 export const NEW_HURRIED_AFTER_US = 5_000_000;
 export const NEW_HURRIED_STEPS_MAX = 8;
 assert(NEW_ELEMENTS_AT_ONCE >= LOT_ROWS_MIN);
@@ -100,8 +101,8 @@ export const FOLLOWED_MAX = 10_000;
 /** For how long that may take, and how old rows under a small collection are when they count as remains. */
 export const SPREAD_US_MAX = 30_000_000;
 export const REMAINS_AFTER_MS = 60_000;
-/** So long after a transaction has written rows its head can't come any more: it works for a minute at most, and tries to write it for two. */
-export const AHEAD_MS_MAX = 300_000;
+/** So long after a transaction has written rows its head can't come any more: it works, and then tries to write it. */
+export const AHEAD_MS_MAX = WORK_MS_MAX + 2 * WRITE_MS_MAX;
 /** How often a node looks for elements of collections that are no more. */
 export const SWEEP_PERIOD_MS = 10_000;
 /** How soon it looks for those of one that was just deleted, and from which share of a cache's `maxmemory` on it looks at full speed. */

@@ -3,9 +3,9 @@ import { SILENT_MAX_MS } from '../../wire/limits.js';
 
 /** How long a transaction may have its keys if its leads do not hear that it works. Longer than any script runs. */
 export const TRANSACTION_MS_MAX = 10_000;
-/** How often they hear that, and for how long they do. */
+/** How often they hear that, and for how long they do. A copy of ten million elements takes several minutes. */
 export const HOLD_AGAIN_MS = 1_000;
-export const WORK_MS_MAX = 60_000;
+export const WORK_MS_MAX = 15 * 60_000;
 /** After this time without an answer a transaction does not begin to write any more, because its keys may soon be given to others. */
 export const COMMIT_MS_MAX = 8_000;
 /**
