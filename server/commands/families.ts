@@ -40,11 +40,7 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
     'hashes',
     'Fields can expire, as in Redis 7.4. [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
   ],
-  [
-    'set',
-    'sets',
-    '`SINTER`, `SINTERCARD`, `SUNION` and `SDIFF` are no single step outside of a transaction: others may write one of the keys while they are read. [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
-  ],
+  ['set', 'sets', '[Concurrent changes merge](#when-two-nodes-change-a-key-at-once)'],
   [
     'sorted-set',
     'sorted sets',

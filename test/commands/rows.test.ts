@@ -5,6 +5,7 @@ import { compareOneByOne, comparePipelines } from './compare-random.js';
 import { compareTable } from './compare-table.js';
 import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';
+import { pipelineOf } from './request.js';
 
 const RUNS = 80;
 /** So commands also read only the elements that they name. */
@@ -35,6 +36,11 @@ test.serial('random pipelines on few keys are answered as by Redis', async (t) =
 
 test.serial('random commands to three nodes in turn are answered as by one Redis', async (t) => {
   await t.notThrowsAsync(compareOneByOne(inTurn, { resp: 2, runs: RUNS }));
+});
+
+test.serial('what a pipeline writes does not overtake an earlier command on several long sets', async (t) => {
+  const raw = pipelineOf(['SINTERCARD 2 k k2', 'SREM k b', 'SDIFF k k2', 'SADD k2 a']).toString('latin1');
+  t.deepEqual(await inTurn.differences(['SADD k a b', 'SADD k2 b c', 'SCARD k', 'SCARD k2', { raw }], 2, true), []);
 });
 
 compareTable(test, comparison, [2], IN_ANOTHER_ORDER);

@@ -1,21 +1,17 @@
-/** Commands that combine several sets. Those that store the result are one step, and others where a set is large. */
-import { WRONG_TYPE } from '../../../cluster/coordinator/changes/held.js';
+/** Commands that combine several sets. Each is one step. */
 import type { Keys } from '../../../cluster/coordinator/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import { newestKind } from '../../../cluster/version/encoded.js';
-import { LARGE } from '../../../cluster/version/kinds.js';
 import { type MemberSet, SET } from '../../collections/member-set.js';
-import { eachOf, type Work, workNow } from '../../collections/work.js';
+import { eachOf, type Work } from '../../collections/work.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { Server } from '../../server.js';
 import { refusesKeys } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
 import { SYNTAX_ERROR } from '../errors.js';
-import { Gather } from '../gather.js';
 import { replyStep } from '../long-reply.js';
-import { opened, readable } from '../on-key.js';
+import { readable } from '../on-key.js';
 import { AS_MEMBERS, replaceStep } from '../replace-key.js';
 import { inOneStep, type Steps, workStep } from '../steps.js';
 import { difference, intersection, union } from './set-algebra.js';
@@ -34,36 +30,9 @@ const INTERSECTION: Combine = { of: intersection, walks: 'smallest' };
 const UNION: Combine = { of: union, walks: 'all' };
 const DIFFERENCE: Combine = { of: difference, walks: 'first' };
 
-/**
- * Combines the sets under these keys, and has `write` write the reply. Large ones are not read, but used where they are open, in one step: others have
- * their turn meanwhile.
- */
+/** Combines the sets under these keys, and has `write` write the reply. Others have their turn meanwhile. */
 function combineRead(call: Call, keys: readonly Buffer[], combine: Combine, write: Write): void {
-  const { server, slot, connection } = call;
-  const { db, session } = connection;
-  const addresses = keys.map((key) => session.addressOf(db, key));
-  let areLarge = false;
-  const found = (sets: readonly (MemberSet | undefined)[]) => sets.filter((set) => set !== undefined);
-  const answer = (sets: readonly (MemberSet | undefined)[]): boolean => {
-    if (areLarge) combineInOneStep(call, addresses, combine, write);
-    else workNow(write(slot.out, workNow(combine.of(found(sets)))));
-    return !areLarge;
-  };
-  const gather = new Gather<MemberSet>(call, keys.length, answer, (sets) =>
-    !areLarge && found(sets).length < keys.length ? WRONG_TYPE : undefined,
-  );
-  gather.ask((index) => {
-    const address = addresses[index] as Address;
-    session.get(address, undefined, (_state, failure, object) => {
-      areLarge ||= object !== undefined && newestKind(object) === LARGE;
-      const set = areLarge ? undefined : opened(server, address, object, SET);
-      if (!areLarge) server.statistics.countLookup(set?.size !== 0);
-      gather.arrived(index, failure, set);
-    });
-  });
-}
-
-function combineInOneStep(call: Call, addresses: readonly Address[], combine: Combine, write: Write): void {
+  const addresses = keys.map((key) => call.connection.addressOf(key));
   let reply = (): void => undefined;
   function* steps(within: Keys): Steps<number | string | Failure> {
     const sets = yield* openSets(call.server, within, addresses, combine);
@@ -174,14 +143,14 @@ export const combinationCommands: readonly CommandRow[] = [
   {
     name: 'sinter',
     complexity: INTERSECTION_COST,
-    summary: 'Get the members that are in all of several sets',
+    summary: 'Get the members that are in all of several sets. It is one step',
     run: answered(INTERSECTION),
   },
   {
     name: 'sintercard',
     keys: { first: 2, last: -1, step: 1, countAt: 1, flags: ['RO', 'access'] },
     complexity: INTERSECTION_COST,
-    summary: 'Count the members that are in all of several sets',
+    summary: 'Count the members that are in all of several sets. It is one step',
     run: interCard,
   },
   {
@@ -190,7 +159,12 @@ export const combinationCommands: readonly CommandRow[] = [
     summary: 'Store the members that are in all of several sets. It is one step',
     run: stored(INTERSECTION),
   },
-  { name: 'sunion', complexity: SUM_COST, summary: 'Get the members of several sets', run: answered(UNION) },
+  {
+    name: 'sunion',
+    complexity: SUM_COST,
+    summary: 'Get the members of several sets. It is one step',
+    run: answered(UNION),
+  },
   {
     name: 'sunionstore',
     complexity: SUM_COST,
@@ -200,7 +174,7 @@ export const combinationCommands: readonly CommandRow[] = [
   {
     name: 'sdiff',
     complexity: SUM_COST,
-    summary: 'Get the members of a set that are in none of the others',
+    summary: 'Get the members of a set that are in none of the others. It is one step',
     run: answered(DIFFERENCE),
   },
   {
