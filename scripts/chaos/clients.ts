@@ -1,4 +1,5 @@
 import { Redis } from 'ioredis';
+import { TransferGate } from './transfers.js';
 
 const COMMAND_TIMEOUT_MS = 5000;
 const CONNECT_TIMEOUT_MS = 2000;
@@ -9,6 +10,7 @@ const RECONNECT_MS = 100;
  */
 export class Clients {
   readonly #clients = new Map<number, Redis>();
+  readonly transfers = new TransferGate();
 
   constructor(ports: readonly number[]) {
     for (const port of ports) this.add(port);

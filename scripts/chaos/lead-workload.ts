@@ -95,7 +95,7 @@ export class LeadWorkload {
   #step(client: Redis, prng: Prng): Promise<unknown> {
     const key = `${Math.floor(this.#nowMs() / KEYS_MS)}:${prng.below(KEYS)}`;
     return prng.pick<() => Promise<unknown>>([
-      () => this.#outcomeOf(() => this.#move(client, prng)),
+      () => this.#clients.transfers.pass(() => this.#outcomeOf(() => this.#move(client, prng))),
       () => this.#outcomeOf(() => this.#sum(client)),
       () => this.#add(client, 'append', `text:${key}`),
       () => this.#add(client, 'increment', `number:${key}`),

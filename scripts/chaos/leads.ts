@@ -23,7 +23,8 @@ const HAPPENINGS: readonly Happening[] = [
 
 export const LEADS: Mode = {
   name: 'nodes join, leave, are killed, stopped, frozen and emptied, one at a time, or all start anew',
-  nodeArgs: NODE_ARGS,
+  // The clients keep the machine busy, and their long keys have to move too.
+  nodeArgs: [...NODE_ARGS, '--background-rate-min', '10000'],
   mix: ALL_KEYS,
   settleMs: 20_000,
   hasOneLead: true,
@@ -57,7 +58,7 @@ function away(name: string, make: FaultMaker): Happening {
 async function killAll({ fleet, prng, print }: Stage): Promise<void> {
   print('all are killed, and start one after the other');
   for (const target of fleet.targets) target.suffering = 'kill -9';
-  await Promise.all(fleet.targets.map((target) => target.kill()));
+  await fleet.clients.transfers.between(() => Promise.all(fleet.targets.map((target) => target.kill())));
   for (let left = fleet.targets; left.length > 0; ) {
     const target = prng.pick(left);
     left = left.filter((other) => other !== target);

@@ -12,7 +12,7 @@ export interface Mode {
   readonly settleMs: number;
   /** Whether no read may go back in time: nothing happens that lets stand-ins answer, which may have missed a write. */
   readonly readsInOrder?: boolean;
-  /** Whether nothing happens that gives a key two leads. Then the clients of `lead-workload.ts` work too. */
+  /** Whether nothing happens that gives a key two leads. Then the clients of `lead-workload.ts` and `twin-workload.ts` work too. */
   readonly hasOneLead?: boolean;
   /** Does things to the nodes until the time is over and all of it has ended; gives how often each kind was done. */
   readonly disturb: (stage: Stage) => Promise<ReadonlyMap<string, number>>;

@@ -7,6 +7,7 @@ import { untilHealed } from './healing.js';
 import { LeadWorkload } from './lead-workload.js';
 import { Ledger } from './ledger.js';
 import type { Mode } from './mode.js';
+import { TwinWorkload } from './twin-workload.js';
 import { collectionViolations, orderViolations, violationsOf } from './verdict.js';
 import { FLEETING_MS, type Tally, Workload } from './workload.js';
 
@@ -64,7 +65,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
 }
 
 async function run(
-  { mode, seed, ports }: ChaosOptions,
+  { mode, seed, ports, folder }: ChaosOptions,
   fleet: Fleet,
   untilMs: number,
   nowMs: () => number,
@@ -86,21 +87,27 @@ async function run(
   let done: ReadonlyMap<string, number> = new Map();
   let healedInMs: number | undefined;
   const ordered = mode.hasOneLead ? new LeadWorkload(fleet.clients, tally, nowMs, prng.fork()) : undefined;
+  const twins = mode.hasOneLead ? await TwinWorkload.start(fleet, tally, nowMs, folder, prng.fork()) : undefined;
   try {
     workload.start(ports.length * LANES_A_NODE, mode.mix, prng.fork());
     done = await mode.disturb({ fleet, prng: prng.fork(), nowMs, untilMs, healed, print });
     print('the faults are over');
     const faultsOverMs = nowMs();
-    await Promise.all([workload.stop(), ordered?.stop()]);
+    await Promise.all([workload.stop(), ordered?.stop(), twins?.stop()]);
     await healed();
     healedInMs = nowMs() - faultsOverMs;
+    if (twins !== undefined) {
+      violations.push(...(await twins.violations()));
+      print(`${twins.compared} replies were compared with those of Redis`);
+    }
   } catch (error) {
     if (!(error instanceof DeadlineError)) throw error;
     violations.push(error.message);
     await workload.stop();
   } finally {
     clearInterval(progress);
-    await ordered?.stop();
+    await Promise.all([ordered?.stop(), twins?.stop()]);
+    twins?.close();
   }
   await pause(FLEETING_MS);
   print(`reading ${keys().length} keys through every node`);

@@ -12,3 +12,24 @@ export async function moveByExec(client: Redis, from: string, to: string, amount
 export async function moveByScript(client: Redis, from: string, to: string, amount: number): Promise<void> {
   await client.eval(SCRIPT, 2, from, to, amount);
 }
+
+/** A part of a transaction can remain if several nodes die at once. So that happens between transfers. */
+export class TransferGate {
+  readonly #underWay = new Set<Promise<unknown>>();
+  #isClosed = false;
+
+  /** Runs a transfer, unless the gate is closed. */
+  async pass(transfer: () => Promise<unknown>): Promise<void> {
+    if (this.#isClosed) return;
+    const running = transfer();
+    this.#underWay.add(running);
+    await running.finally(() => this.#underWay.delete(running));
+  }
+
+  async between(happens: () => Promise<unknown>): Promise<void> {
+    this.#isClosed = true;
+    await Promise.allSettled(this.#underWay);
+    await happens();
+    this.#isClosed = false;
+  }
+}

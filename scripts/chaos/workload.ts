@@ -148,9 +148,9 @@ export class Workload {
       case 'read':
         return this.#read(client, this.#onceCount > 0 && prng.chance(0.5) ? this.#onceKey(prng) : sharedKey(prng));
       case 'move':
-        return this.#move(client, moveByExec, prng);
+        return this.#clients.transfers.pass(() => this.#move(client, moveByExec, prng));
       case 'move by script':
-        return this.#move(client, moveByScript, prng);
+        return this.#clients.transfers.pass(() => this.#move(client, moveByScript, prng));
       case 'gather':
         return this.#gather(client, `set-of:${prng.below(SETS)}`);
       case 'take out':
