@@ -17,6 +17,7 @@ import { Session } from './coordinator/asking/session.js';
 import { StampRounds } from './coordinator/asking/stamp-rounds.js';
 import { answerSummaries } from './coordinator/collections/answer-summaries.js';
 import { ElementSweep } from './coordinator/collections/element-sweep.js';
+import { answerRows } from './coordinator/collections/lead-rows.js';
 import { SMALL_ELEMENTS_MAX } from './coordinator/collections/limits.js';
 import { LongAnswers } from './coordinator/collections/long-answers.js';
 import { Remains } from './coordinator/collections/remains.js';
@@ -485,6 +486,7 @@ export class ClusterNode {
     queries.on(QUERY_KIND.transaction, answerTransaction(this.#coordination));
     queries.on(QUERY_KIND.operations, this.guests.answer);
     queries.on(QUERY_KIND.collection, answerSummaries(this.#coordination));
+    queries.on(QUERY_KIND.rows, answerRows(this.#coordination));
     queries.on(QUERY_KIND.clientPorts, this.portBook.answer);
     queries.on(QUERY_KIND.keyspaces, this.keyspaceAgreement.answer);
     queries.on(QUERY_KIND.countKeys, answerKeyCount(this.replica));

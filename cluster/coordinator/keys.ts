@@ -89,6 +89,8 @@ export interface Keys {
   putTogether(rows: readonly ClientPut[], done: PutsDone): void;
   /** Reads a key and changes it, one change of a key at a time. */
   modify<T>(address: Address, change: Change, state: T, done: ModifyDone<T>): void;
+  /** The newest writes of the elements of a large collection, by actor, as far as this node knows. A transaction knows all of its keys. */
+  elementsSeen(address: Address): VersionVector;
   /** Whether the elements of the collection under the key are open somewhere. Commands that only read then run there too, by `command`. */
   isOpen(address: Address): boolean;
   /**

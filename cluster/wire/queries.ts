@@ -35,6 +35,7 @@ export const QUERY_KIND = {
   makeSafe: 31,
   insight: 32,
   operations: 33,
+  rows: 34,
 } as const;
 
 /**

@@ -57,6 +57,11 @@ export function knowsArrays(version: number): boolean {
   return version > 10;
 }
 
+/** Whether a node that speaks `version` answers `QUERY_KIND.rows`. */
+export function lendsRows(version: number): boolean {
+  return version > 10;
+}
+
 /** Whether a node that speaks `version` has the stored database, or knows elements. */
 export function knowsDatabase(version: number, db: number): boolean {
   return db < DATABASES_OF_VERSION_5 || version > 5;

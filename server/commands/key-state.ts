@@ -54,11 +54,9 @@ export function markKey(
 }
 
 /**
- * Whether elements of a large collection were written since it was marked. `object`: as a transaction has it, whose node has the rows, or has got all
- * elements from the lead.
+ * Whether elements of a large collection were written since it was marked. `object`: as a transaction has it.
  */
 export function hasNewElements(
-  { node }: Server,
   within: Keys,
   address: Address,
   object: ObjectBytes | undefined,
@@ -70,6 +68,6 @@ export function hasNewElements(
   // What operations of other clients have changed in the same transaction has no rows yet.
   const open = within.isOpen(address) ? within.openKey(address, false, []) : undefined;
   if (open !== undefined && open.changes()?.size !== 0) return true;
-  const clock = newest.kind === LARGE ? node.replica.elements.clock(address) : decodeCollection(newest.value).clock;
+  const clock = newest.kind === LARGE ? within.elementsSeen(address) : decodeCollection(newest.value).clock;
   return [...clock.values()].some((counter) => counter > moment);
 }

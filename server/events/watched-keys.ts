@@ -151,6 +151,10 @@ export class WatchedKeys implements Keys {
     });
   }
 
+  elementsSeen(address: Address): VersionVector {
+    return this.#keys.elementsSeen(address);
+  }
+
   /** Who wants to know which keys are missing has to read them. */
   isOpen(address: Address): boolean {
     return !this.#witness.looksForMissing && this.#keys.isOpen(address);

@@ -19,10 +19,12 @@ const live = await LiveServer.start({ loginDelayMaxMs: 0 }, undefined, undefined
 const cluster = await LiveServer.startCluster(3, ALL_ANSWER, SIZES);
 const comparison = new Comparison(redis.port, live.port);
 const [first = 0, ...others] = cluster.map(({ port }) => port);
+const apart = await LiveServer.startCluster(2, { ...ALL_ANSWER, n: 1, r: 1, w: 1 }, SIZES);
+const inTurnApart = new Comparison(redis.port, apart[0].port, apart[1].port);
 const inTurn = new Comparison(redis.port, first, ...others);
 
 test.after.always(async () => {
-  await Promise.all([live, ...cluster].map((server) => server.stop()));
+  await Promise.all([live, ...cluster, ...apart].map((server) => server.stop()));
   await redis.stop();
 });
 
@@ -36,6 +38,10 @@ test.serial('random pipelines on few keys are answered as by Redis', async (t) =
 
 test.serial('random commands to three nodes in turn are answered as by one Redis', async (t) => {
   await t.notThrowsAsync(compareOneByOne(inTurn, { resp: 2, runs: RUNS }));
+});
+
+test.serial('random commands to two nodes, of which one has each key, are answered as by one Redis', async (t) => {
+  await t.notThrowsAsync(compareOneByOne(inTurnApart, { resp: 2, runs: RUNS }));
 });
 
 test.serial('what a pipeline writes does not overtake an earlier command on several long sets', async (t) => {

@@ -257,6 +257,10 @@ export class Session implements Keys {
     this.#changes.modify(address, change, state, done);
   }
 
+  elementsSeen(address: Address): VersionVector {
+    return this.#node.replica.elements.clock(address);
+  }
+
   isOpen(address: Address): boolean {
     return isOpen(this.#node, address);
   }

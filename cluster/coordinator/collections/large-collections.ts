@@ -16,8 +16,9 @@ import { decodeHead } from '../../version/large-collection.js';
 import { type Dot, joinClocks, newerDotFirst } from '../../version/object.js';
 import type { Peer } from '../../wire/peer.js';
 import type { Coordination } from '../coordination.js';
-import { agreed, hide, soon, storeFailure } from './agreed.js';
+import { agreed, hide, soon } from './agreed.js';
 import { Agreement, isSame } from './agreement.js';
+import { OwnRows, type RowsToRead } from './collection-rows.js';
 import { CollectionWriter, knownRows } from './collection-writer.js';
 import { elementsIn } from './element-rows.js';
 import { byName } from './element-runs.js';
@@ -26,7 +27,6 @@ import { mergedInto } from './growth.js';
 import { LatelyGrown } from './lately-grown.js';
 import {
   CHEAP_ELEMENTS_MAX,
-  END_SHARE,
   FOLLOWED_MAX,
   HUGE_SHARE,
   MORE_TIMES,
@@ -52,6 +52,7 @@ interface Joined {
   readonly changes: Changes;
 }
 
+const NO_COMMANDS: Failure = { code: 'Refused', reason: 'this node runs no commands on keys' };
 const TOO_LONG: Failure = {
   code: 'Refused',
   reason: `a collection is longer than ${TAKEN_BYTES_MAX} bytes, too long for a transaction`,
@@ -121,21 +122,42 @@ export class LargeCollections {
   #unread(address: Address, held: KeyHeld, isNeeded: boolean): OpenCollection | 'later' | undefined {
     const { elements } = this.#node.replica;
     const own = elements.knownSummary(address);
-    const open = own && this.#empty(address, held, own);
+    const open = own && this.#empty(address, held, own, new OwnRows(this.#node, address));
     if (own === undefined || open?.opening.readNone(own) !== true) return isNeeded ? undefined : 'later';
     elements.follow(address, open.changed);
-    // Nobody remembers when the head was written, but its dot tells.
-    const writtenMs = (held.newest?.dot.counter ?? 0) / 1000;
-    if (writtenMs <= held.nowMs) open.headAtMs = writtenMs;
-    return open;
+    return { ...open, headAtMs: writtenMs(held) };
+  }
+
+  /** As `lend`, at a node that is no replica. Nobody gives it back. */
+  async borrow(
+    address: Address,
+    held: KeyHeld,
+    summary: Summary,
+    rows: RowsToRead,
+    isNeeded: boolean,
+  ): Promise<OpenCollection | Failure | 'later'> {
+    const open = this.#empty(address, held, summary, rows);
+    if (open === undefined) return NO_COMMANDS;
+    const { opening } = open;
+    const goesByNames = opening.readNone(summary);
+    if (!goesByNames && !isNeeded) return 'later';
+    const failure = goesByNames ? undefined : await (opening.readEnds() ?? this.#readAll(opening, summary));
+    const borrowed = { ...open, headAtMs: writtenMs(held) };
+    this.#open.limit(borrowed);
+    return failure ?? borrowed;
   }
 
   /** Undefined: this node runs no commands. */
-  #empty(address: Address, held: KeyHeld, own: Summary): (OpenCollection & { opening: Opening }) | undefined {
+  #empty(
+    address: Address,
+    held: KeyHeld,
+    own: Summary,
+    rows: RowsToRead,
+  ): (OpenCollection & { opening: Opening }) | undefined {
     const key = this.#node.openWith?.({ ...held, elements: [] });
     if (key === undefined) return undefined;
     const head = held.newest?.value ?? NO_HEAD;
-    const opening = new Opening(this.#node, address, held, head, key);
+    const opening = new Opening(this.#node, address, rows, held, head, key);
     return { key, runs: opening.runs, expiries: opening.expiries, opening, head, ...unused(address, own) };
   }
 
@@ -183,8 +205,8 @@ export class LargeCollections {
     }
     this.#open.remove(address);
     const { replica } = this.#node;
-    const fresh = this.#empty(address, held, own);
-    if (fresh === undefined) return { code: 'Refused', reason: 'this node runs no commands on keys' };
+    const fresh = this.#empty(address, held, own, new OwnRows(this.#node, address));
+    if (fresh === undefined) return NO_COMMANDS;
     const { opening, head } = fresh;
     if (!isSame(own, replica.elements.knownSummary(address))) return undefined;
     // What is written while the rows are read is taken over afterwards.
@@ -221,12 +243,12 @@ export class LargeCollections {
   async readMore(open: OpenCollection, side: Side, often: number): Promise<Failure | 'changed' | undefined> {
     const { address, changed, opening } = open;
     assert(opening !== undefined, 'a collection without rows has a gap');
-    const { replica, smallElementsMax } = this.#node;
-    const { isUnread } = opening;
-    const count = Math.max(1, smallElementsMax * END_SHARE) * MORE_TIMES ** often;
+    const { replica } = this.#node;
+    const { isUnread, rows } = opening;
+    const count = Math.max(1, rows.atEachEnd) * MORE_TIMES ** often;
     if (count >= CHEAP_ELEMENTS_MAX) this.#open.makeRoom(Math.min(count, opening.unreadCount));
-    const failure = await opening.readMore(side, count).catch(storeFailure);
-    if (failure !== undefined) return failure;
+    const failure = await opening.readMore(side, count);
+    if (failure !== undefined || !rows.areOwn) return failure;
     if (!replica.elements.isFollowed(address, changed) || [...changed].some(isUnread)) return 'changed';
     if (this.#open.get(address) === open) this.#open.count(open);
     return undefined;
@@ -235,7 +257,7 @@ export class LargeCollections {
   /** Reads the rest of a collection that goes by names. What others write meanwhile is taken over before its next use. */
   readRest({ opening, summary }: OpenCollection): Promise<Failure | undefined> {
     assert(opening !== undefined, 'a collection without rows goes by names');
-    return this.#readAll(opening, summary).catch(storeFailure);
+    return this.#readAll(opening, summary);
   }
 
   /** Takes over what others have written since the collection was opened, and what has expired. False: it has to be opened anew. */
@@ -341,6 +363,12 @@ export class LargeCollections {
     const { counter, tombstone, ...sibling } = { ...newest, counter: undefined };
     return encodeObject({ clock, siblings: [{ ...sibling, tombstone, kind: COLLECTION, value }] });
   }
+}
+
+/** When the head was written, as far as its dot tells. */
+function writtenMs({ newest, nowMs }: KeyHeld): number {
+  const ms = (newest?.dot.counter ?? 0) / 1000;
+  return ms <= nowMs ? ms : 0;
 }
 
 /** Whether a row has this write, and no other beside it. */

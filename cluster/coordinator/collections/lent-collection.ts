@@ -5,7 +5,7 @@ import { encodeSeen } from '../../version/collection.js';
 import { dotAt, siblingsOffset, type Written } from '../../version/encoded.js';
 import { LARGE } from '../../version/kinds.js';
 import { decodeHead } from '../../version/large-collection.js';
-import type { Dot } from '../../version/object.js';
+import { type Dot, joinClocks } from '../../version/object.js';
 import type { Coordination } from '../coordination.js';
 import { TOO_MANY_ACTORS } from '../copies/put-refusals.js';
 import { encodeSuccessor } from '../copies/successor.js';
@@ -13,7 +13,7 @@ import type { KeyMinting, LentKey } from '../leading/runs-turns.js';
 import { HOLD_AGAIN_MS } from '../transaction/limits.js';
 import type { ChangedKey } from '../transaction/taken.js';
 import { NOT_SOON } from './agreed.js';
-import { knownRows } from './collection-writer.js';
+import type { RowsToRead } from './collection-rows.js';
 import type { LargeCollections } from './large-collections.js';
 import { HEAD_AGAIN_MS, NAMED_READS_MAX, NAMED_TIMES } from './limits.js';
 import type { HeadHeld, OpenCollection } from './open-collections.js';
@@ -26,6 +26,7 @@ export class LentCollection implements LentKey {
   readonly #address: Address;
   readonly #held: HeadHeld;
   readonly #open: OpenCollection;
+  readonly #rows: RowsToRead;
   readonly #minting: KeyMinting;
   readonly #undo: () => void;
   /** The names of the rows that count as written. Undefined: there are none yet. */
@@ -41,14 +42,15 @@ export class LentCollection implements LentKey {
   constructor(
     node: Coordination,
     large: LargeCollections,
-    address: Address,
     held: HeadHeld,
     open: OpenCollection,
+    rows: RowsToRead,
     minting: KeyMinting,
   ) {
     this.#node = node;
     this.#large = large;
-    this.#address = address;
+    this.#address = open.address;
+    this.#rows = rows;
     this.#held = held;
     this.#open = open;
     this.#minting = minting;
@@ -62,7 +64,7 @@ export class LentCollection implements LentKey {
   get emptied(): Written {
     const { newest } = this.#held;
     const hidden = newest === undefined ? new Map() : decodeHead(newest.value).hidden;
-    return { tombstone: true, expiryMs: 0, value: encodeSeen(this.#large.writer.seen(this.#address, hidden)) };
+    return { tombstone: true, expiryMs: 0, value: encodeSeen(joinClocks(hidden, this.#rows.clock())) };
   }
 
   needs(side: Side | 'all'): void {
@@ -112,7 +114,7 @@ export class LentCollection implements LentKey {
     const often = ++this.#readsMore;
     if (needed === undefined) {
       const rows = Array.from(this.#guessed, (name) => this.#address.element(name));
-      const failure = await knownRows(this.#node, rows);
+      const failure = await this.#rows.load(rows);
       open.opening?.takeNamed(this.#guessed);
       return failure;
     }
@@ -126,7 +128,7 @@ export class LentCollection implements LentKey {
     const changes = this.key.changes();
     if (changes === null) return SPOILED;
     if (changes.size === 0) return [];
-    const { replica, clockEntriesMax } = this.#node;
+    const { clockEntriesMax } = this.#node;
     const { actor, mint } = this.#minting;
     const minting = { actor, mint, clockEntriesMax, isMember: this.#node.isMember.bind(this.#node) };
     const rows = this.#large.writer.rowsOf(this.#address, this.#open, changes);
@@ -143,11 +145,11 @@ export class LentCollection implements LentKey {
     const addresses = rows.map(({ address }) => address);
     // They count as written from here on, also if this fails.
     this.#written = addresses.filter(isElement).map(elementName);
-    const unknown = await knownRows(this.#node, addresses);
+    const unknown = await this.#rows.load(addresses);
     if (unknown !== undefined) return unknown;
     const changed: ChangedKey[] = [];
     for (const { address, context, written } of rows) {
-      const { record } = encodeSuccessor(replica.peek(address) ?? null, context, written, minting);
+      const { record } = encodeSuccessor(this.#rows.peek(address) ?? null, context, written, minting);
       if (record === undefined) return TOO_MANY_ACTORS;
       changed.push({ address, object: record });
       if (isElement(address)) this.#made.set(elementName(address), dotAt(record, siblingsOffset(record)));
@@ -156,7 +158,7 @@ export class LentCollection implements LentKey {
   }
 
   giveBack(): void {
-    if (this.#needed !== undefined) return;
+    if (this.#needed !== undefined || !this.#rows.areOwn) return;
     if (this.#written === undefined) this.#undo();
     this.#large.giveBack(this.#address, this.#open, this.#written ?? [], this.#made);
   }

@@ -65,7 +65,12 @@ export const HEAD_AGAIN_MS = 1_000;
 export const NAMED_MAX = 10_000;
 /** So many cursors of scans by name are remembered: two for each scan. */
 export const CURSORS_MAX = 10_000;
-/** The longest collection that a transaction takes. */
+/** A node that is no replica asks for so many elements at each end first, and for about so many bytes at a time. It keeps so many rows. */
+export const ASKED_AT_EACH_END = 8;
+export const ASKED_BYTES = 256 * 1024;
+export const ASKED_KEPT_MAX = 4_096;
+export const ASKED_TRIES_MAX = 4;
+/** The longest collection that a transaction takes whole, where its node or the lead is of an earlier release. */
 export const TAKEN_BYTES_MAX = 16 * 1024 * 1024;
 /**
  * Elements of a list that are pushed together share rows of so many bytes. Longer ones would not go through the journal. Beside its name and its

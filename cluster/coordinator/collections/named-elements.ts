@@ -9,6 +9,7 @@ import type { ObjectBytes } from '../../version/codec.js';
 import type { Element } from '../../version/collection.js';
 import { newestDot } from '../../version/encoded.js';
 import { decodeHead, type LargeHead } from '../../version/large-collection.js';
+import type { VersionVector } from '../../version/object.js';
 import { isHidden, waits } from '../../version/rows-ahead.js';
 import type { Coordination } from '../coordination.js';
 import { isSame } from './agreement.js';
@@ -21,8 +22,8 @@ export function isSoonRead({ smallElementsMax }: Coordination, { count }: Summar
 }
 
 /** Whether rows are there whose head has not come. Beside some elements there may be such others, and then the sum does not count either. */
-export function someWait({ replica }: Coordination, address: Address, { hidden }: LargeHead): boolean {
-  for (const [actor, counter] of replica.elements.clock(address)) if (waits(hidden, { actor, counter })) return true;
+export function someWait(clock: VersionVector, { hidden }: LargeHead): boolean {
+  for (const [actor, counter] of clock) if (waits(hidden, { actor, counter })) return true;
   return false;
 }
 
@@ -50,7 +51,7 @@ export async function readNamed(
   const head = decodeHead(newest.value);
   // No client knows names of their elements.
   if (head.type === 'list' || head.type === 'stream') return 'all';
-  if (someWait(node, address, head)) return 'all';
+  if (someWait(replica.elements.clock(address), head)) return 'all';
   const rows = names.map((name) => [name, address.element(name)] as const);
   const addresses = rows.map(([, row]) => row);
   const failure = await new Promise<Failure | undefined>((resolve) => whenKnown(replica, addresses, resolve));

@@ -5,7 +5,6 @@
  */
 import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
-import { StoreError } from '../../ports/store.js';
 import { LOT_COLLECTION_MIN } from '../../replica/limits.js';
 import type { Address } from '../../ring/address.js';
 import { actorBytes, readActor } from '../../version/actor.js';
@@ -18,13 +17,13 @@ import { type Dot, joinClocks, type VersionVector } from '../../version/object.j
 import { aheadOf } from '../../version/rows-ahead.js';
 import type { Coordination } from '../coordination.js';
 import { TOO_MANY_ACTORS } from '../copies/put-refusals.js';
-import { madeRow, type Policy, type RowPut } from '../copies/row-put.js';
-import { spread } from '../copies/spread.js';
+import { madeRow, type RowPut } from '../copies/row-put.js';
 import { encodeSuccessor } from '../copies/successor.js';
 import type { KeyMinting } from '../leading/runs-turns.js';
 import { beforeWriting } from '../outcome.js';
+import type { RowsToWrite } from './collection-rows.js';
 import { hiddenBy, writtenOf } from './element-rows.js';
-import { ElementRuns, together, writtenRun } from './element-runs.js';
+import { allKnowRuns, ElementRuns, together, writtenRun } from './element-runs.js';
 import {
   NEW_AGAIN_MS,
   NEW_ELEMENTS_AT_ONCE,
@@ -51,8 +50,8 @@ export interface NewCollection {
 }
 
 /**
- * Writes the rows. Others have their turn between. Resolves to the object for the key. `before`: what the key's lead had, or null. `joins`:
- * elements may share rows. `goesOn` hears of each step. If it fails, nobody sees what it has written. Never rejects.
+ * Writes the rows. Others have their turn between. Resolves to the object for the key. `before`: what the key's lead had, or null.
+ * `goesOn` hears of each step. If it fails, nobody sees what it has written. Never rejects.
  */
 export async function writeNew(
   node: Coordination,
@@ -60,30 +59,27 @@ export async function writeNew(
   before: ObjectBytes | null,
   { type, clock, expiryMs, elements }: NewCollection,
   minting: KeyMinting,
-  joins: boolean,
+  rows: RowsToWrite,
   goesOn: () => void,
 ): Promise<ObjectBytes | Failure> {
-  const { clockEntriesMax, remains, replica, world } = node;
-  try {
-    // What a deleted collection has left under the key has to be hidden.
-    await replica.elements.summary(address);
-  } catch (error) {
-    if (!(error instanceof StoreError)) throw error;
-    return { code: 'StoreFailed', reason: error.message, wroteNothing: true };
-  }
+  const { clockEntriesMax, remains, routes, world } = node;
+  // What a deleted collection has left under the key has to be hidden.
+  const left = await rows.seen();
+  if ('code' in left) return beforeWriting(left);
   // No other write has the counter before it.
   minting.mint();
   const dot = {
     actor: aheadOf(readActor(minting.actor, 0), hiddenBy(before, world.clock.nowMs()) ?? new Map()),
     counter: minting.mint(),
   };
-  const hidden = joinClocks(replica.elements.clock(address), clock).set(dot.actor, dot.counter - 1);
+  const hidden = joinClocks(left, clock).set(dot.actor, dot.counter - 1);
   const head = { tombstone: false, kind: LARGE, expiryMs, value: encodeHead({ type, hidden }) };
   const isMember = node.isMember.bind(node);
   const { record: made } = encodeSuccessor(before, undefined, [head], { ...minting, clockEntriesMax, isMember });
   if (made === undefined) return TOO_MANY_ACTORS;
   node.hybridClock.observe(dot.counter);
-  const failed = await putAll(node, rowsAhead(address, type, elements, dot, joins), goesOn);
+  const joins = allKnowRuns(routes, address, type);
+  const failed = await putAll(node, rows, rowsAhead(address, type, elements, dot, joins), goesOn);
   if (failed === undefined) return made;
   remains.add(address);
   return failed;
@@ -118,6 +114,7 @@ function* rowsAhead(
  */
 async function putAll(
   node: Coordination,
+  target: RowsToWrite,
   steps: Iterable<readonly RowPut[]>,
   goesOn: () => void,
 ): Promise<Failure | undefined> {
@@ -132,7 +129,8 @@ async function putAll(
     goesOn();
     if (count >= LOT_COLLECTION_MIN) lastLot = rows;
     count += rows.length;
-    const step = putSurely(node, rows, lastLot === undefined ? {} : { loose: 'log' }).then((failure) => {
+    const loose = lastLot === undefined ? undefined : 'log';
+    const step = putSurely(node, () => target.put(rows, loose)).then((failure) => {
       failed ??= failure;
       underWay.delete(step);
     });
@@ -143,12 +141,12 @@ async function putAll(
     if (underWay.size >= most) await Promise.race(underWay);
   }
   await Promise.all(underWay);
-  return failed ?? (lastLot && putSurely(node, lastLot, { loose: 'fsync' }));
+  const last = lastLot;
+  return failed ?? (last && putSurely(node, () => target.put(last, 'fsync')));
 }
 
 /** What was not written is tried again: it does no harm. Returns why nobody will see it. */
-async function putSurely(node: Coordination, rows: readonly RowPut[], policy: Policy): Promise<Failure | undefined> {
-  const put = (): Promise<Failure | undefined> => new Promise((resolve) => spread(node, rows, policy, resolve));
+async function putSurely(node: Coordination, put: () => Promise<Failure | undefined>): Promise<Failure | undefined> {
   let failure = await put();
   for (let tries = 1; failure !== undefined && tries < NEW_TRIES_MAX; tries++) {
     await new Promise<void>((resolve) => void node.world.timers.after(NEW_AGAIN_MS, resolve));

@@ -140,7 +140,12 @@ export class OpenCollections {
     const count = open.runs?.size ?? Math.max(0, open.summary.count);
     this.#elements += count - open.count;
     open.count = count;
-    const all = count + (open.opening?.unreadCount ?? 0);
-    open.key.room = all > this.#node.openElementsMax * FULL_SHARE ? 'full' : 'enough';
+    this.limit(open);
+  }
+
+  /** Tells its key whether it may grow. */
+  limit({ key, opening, runs, summary }: OpenCollection): void {
+    const all = runs === undefined ? summary.count : runs.size + (opening?.unreadCount ?? 0);
+    key.room = all > this.#node.openElementsMax * FULL_SHARE ? 'full' : 'enough';
   }
 }

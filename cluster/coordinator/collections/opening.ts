@@ -17,11 +17,12 @@ import type { Address } from '../../ring/address.js';
 import { type CollectionType, type Element, STREAM_ENTRY } from '../../version/collection.js';
 import { decodeHead, type LargeHead } from '../../version/large-collection.js';
 import type { Coordination } from '../coordination.js';
+import type { RowsToRead } from './collection-rows.js';
 import { ElementExpiries } from './element-expiries.js';
 import { elementsIn } from './element-rows.js';
 import { ElementRuns, type RowRead } from './element-runs.js';
-import { END_SHARE, MANY_TIMES_SMALL, OPENED_AT_ONCE } from './limits.js';
-import { isCounted, isSoonRead, someWait } from './named-elements.js';
+import { OPENED_AT_ONCE } from './limits.js';
+import { isCounted, someWait } from './named-elements.js';
 
 /** The collection can't be opened. Commands that name the elements that they need still work. */
 export const TOO_MANY = {
@@ -52,7 +53,7 @@ interface Read {
   readonly last: string | undefined;
 }
 
-/** All methods that read give others their turn between, and reject with `StoreError`. After a failure the key can't be used. */
+/** All methods that read give others their turn between. After a failure the key can't be used. */
 export class Opening {
   readonly expiries = new ElementExpiries();
   readonly runs: ElementRuns | undefined;
@@ -67,6 +68,7 @@ export class Opening {
   constructor(
     private readonly node: Coordination,
     private readonly address: Address,
+    readonly rows: RowsToRead,
     private readonly held: Pick<KeyHeld, 'nowMs' | 'flushedUpTo'>,
     head: Buffer,
     readonly key: OpenKey,
@@ -109,11 +111,11 @@ export class Opening {
   }
 
   /** From now on it goes by names, and has none of its elements. False: it has to be read whole, or is so short that it should be. */
-  readNone(own: Summary): boolean {
+  readNone({ count }: Summary): boolean {
     const isKeyed = KEYED.includes(this.#head.type);
-    if (!isKeyed || isSoonRead(this.node, own) || someWait(this.node, this.address, this.#head)) return false;
+    if (!isKeyed || count < this.rows.wholeBelow || someWait(this.rows.clock(), this.#head)) return false;
     this.#named = new Set();
-    this.#unread = { from: '', to: undefined, count: own.count, reach: 0, rowShare: 1 };
+    this.#unread = { from: '', to: undefined, count, reach: 0, rowShare: 1 };
     this.takeNamed([]);
     return true;
   }
@@ -125,7 +127,7 @@ export class Opening {
     const lacking: string[] = [];
     for (const name of names) {
       if (named.has(name)) continue;
-      const object = this.node.replica.peek(this.address.element(name));
+      const object = this.rows.peek(this.address.element(name));
       if (object === undefined) {
         lacking.push(name);
         continue;
@@ -140,15 +142,14 @@ export class Opening {
     return lacking;
   }
 
-  /** Undefined: it has to be read whole, or is so short that it should be. The own replica must not change until that has ended. */
+  /** Undefined: it has to be read whole, or is so short that it should be. The rows must not change until that has ended. */
   readEnds(): Promise<Failure | undefined> | undefined {
-    const { replica, smallElementsMax } = this.node;
-    const extent = this.runs && replica.elements.extent(this.address, this.held.flushedUpTo);
-    if (extent === undefined || extent.elements < smallElementsMax * MANY_TIMES_SMALL) return undefined;
+    const extent = this.runs && this.rows.extent(this.held.flushedUpTo);
+    if (extent === undefined || extent.elements < this.rows.wholeBelow) return undefined;
     const { elements, rows, reach } = extent;
     const unread: Unread = { from: '', to: undefined, count: elements, reach, rowShare: rows / elements };
     this.#unread = unread;
-    return this.#readEnds(unread, smallElementsMax * END_SHARE);
+    return this.#readEnds(unread, this.rows.atEachEnd);
   }
 
   async #readEnds(unread: Unread, count: number): Promise<Failure | undefined> {
@@ -186,11 +187,12 @@ export class Opening {
   }
 
   async #read(range: ElementRange): Promise<Read | Failure> {
-    const { openElementsMax, replica, world } = this.node;
+    const { openElementsMax, world } = this.node;
     let [rest, count] = [range, 0];
     for (;;) {
       const most = Math.min(rest.most, OPENED_AT_ONCE);
-      const rows = await replica.elements.read(this.address, { ...rest, most });
+      const rows = await this.rows.read({ ...rest, most });
+      if ('code' in rows) return rows;
       for (const { name, object } of rows) {
         if (this.#named?.has(name) === true) continue;
         count += this.#add(name, elementsIn(name, object, this.#head, this.held.nowMs));

@@ -6,7 +6,7 @@ import type { ObjectBytes } from '../../version/codec.js';
 import type { Written } from '../../version/encoded.js';
 import type { Peer } from '../../wire/peer.js';
 import type { LongAnswers } from '../collections/long-answers.js';
-import type { ChangedKey } from '../transaction/taken.js';
+import type { ChangedKey, RowsAtLead, WantedKey } from '../transaction/taken.js';
 import type { Asked } from './asked.js';
 
 /** A transaction has the key for long, or the lead works on a large collection. It has not run what another node has asked for, which asks again. */
@@ -23,6 +23,7 @@ export interface GivenKey {
   readonly object: ObjectBytes;
   /** What tells whether another replica has the same rows of a large collection. */
   readonly summary?: Summary;
+  readonly atLead?: RowsAtLead | undefined;
 }
 
 /** The source of dots for what a transaction writes of a key. */
@@ -34,8 +35,7 @@ export interface KeyMinting {
 }
 
 /**
- * A large collection while a transaction of this node has it. Its node is a replica, so it has the rows already: only what changes is written,
- * and nobody reads or sends the rest.
+ * A large collection while a transaction of this node has it. Only the rows that change are written.
  */
 export interface LentKey {
   readonly key: OpenKey;
@@ -78,17 +78,16 @@ export interface RunsTurns {
   /** A transaction has made this of a key that this node leads. Gives the elements rows if there are too many for one value. */
   grow(address: Address, object: ObjectBytes): void;
 
-  /** The object of a key for a transaction, whose node may have the rows of a large collection. Asserts that the key is taken. */
-  give(address: Address, object: ObjectBytes, hasRows: boolean): Promise<GivenKey | Failure>;
+  /** The object of a key for a transaction, whose node may read the rows of a large collection. Asserts that the key is taken. */
+  give(address: Address, object: ObjectBytes, rows: WantedKey['rows']): Promise<GivenKey | Failure>;
 
   /**
-   * Opens a large collection for a transaction of this node, with all that its lead had with this summary. `lead`: undefined if that is this
+   * Opens a large collection for a transaction of this node, with all that its lead had when it gave it. `lead`: undefined if that is this
    * node. Unless it `isNeeded`, one that would have to be read first is not opened: then this resolves to undefined.
    */
   lend(
     address: Address,
-    object: ObjectBytes,
-    summary: Summary,
+    given: GivenKey & { readonly summary: Summary },
     lead: Peer | undefined,
     minting: KeyMinting,
     isNeeded: boolean,

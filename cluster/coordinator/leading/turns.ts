@@ -14,9 +14,11 @@ import { COLLECTION, LARGE } from '../../version/kinds.js';
 import { decodeHead } from '../../version/large-collection.js';
 import type { Peer } from '../../wire/peer.js';
 import { isPast, NEVER_US } from '../asking/forward-stamp.js';
+import { OwnRows } from '../collections/collection-rows.js';
 import { knownRows } from '../collections/collection-writer.js';
 import { besideHead } from '../collections/growth.js';
 import { LargeCollections } from '../collections/large-collections.js';
+import { LeadRows } from '../collections/lead-rows.js';
 import { LentCollection } from '../collections/lent-collection.js';
 import { AGREE_TRIES_MAX, OBJECT_ANSWERED_MAX, OPENING_MS } from '../collections/limits.js';
 import type { LongAnswers } from '../collections/long-answers.js';
@@ -24,6 +26,7 @@ import type { HeadHeld } from '../collections/open-collections.js';
 import type { Coordination } from '../coordination.js';
 import { counterDatedBack, isPlainReplacement } from '../copies/successor.js';
 import { countReachable } from '../target.js';
+import type { WantedKey } from '../transaction/taken.js';
 import { type Asked, AskedCommands } from './asked.js';
 import { hasTooMany, headIn, isLarge, isReadByAsking, KeyView } from './key-view.js';
 import { type GivenKey, type KeyMinting, type LentKey, OPENING, type RunsTurns } from './runs-turns.js';
@@ -137,7 +140,7 @@ export class Turns implements RunsTurns {
     keyLines.enter(address.name, { begin: () => void spread() });
   }
 
-  async give(address: Address, object: ObjectBytes, hasRows: boolean): Promise<GivenKey | Failure> {
+  async give(address: Address, object: ObjectBytes, rows: WantedKey['rows']): Promise<GivenKey | Failure> {
     const node = this.#nodeOf();
     assert(!node.keyLines.isFree(address.name), 'a key is given without its turn');
     const large = this.#collections();
@@ -147,9 +150,12 @@ export class Turns implements RunsTurns {
       const { newest, nowMs } = held;
       if (newest?.kind !== LARGE) return { object: now };
       const small = besideHead(now, decodeHead(newest.value), nowMs);
-      if (small === undefined && hasRows) {
+      if (small === undefined && rows !== undefined) {
         const summary = await large.summary(address, held);
-        return 'code' in summary ? summary : { object: now, summary };
+        if ('code' in summary) return summary;
+        if (rows === 'own') return { object: now, summary };
+        const own = new OwnRows(node, address);
+        return { object: now, summary, atLead: { clock: own.clock(), extent: own.extent(held.flushedUpTo) } };
       }
       if (small === undefined) {
         const whole = await large.whole(address, now, held);
@@ -164,8 +170,7 @@ export class Turns implements RunsTurns {
 
   async lend(
     address: Address,
-    object: ObjectBytes,
-    summary: Summary,
+    { object, summary, atLead }: GivenKey & { readonly summary: Summary },
     lead: Peer | undefined,
     minting: KeyMinting,
     isNeeded: boolean,
@@ -176,9 +181,14 @@ export class Turns implements RunsTurns {
       dot: () => ({ actor: readActor(minting.actor, 0), counter: minting.mint() }),
     };
     const large = this.#collections();
-    const open = await large.lend(address, held, summary, lead, isNeeded);
+    const asked = atLead && lead && new LeadRows(node, lead, address, { ...atLead, head: object, summary });
+    const open = await (asked === undefined
+      ? large.lend(address, held, summary, lead, isNeeded)
+      : large.borrow(address, held, summary, asked, isNeeded));
     if (open === 'later') return undefined;
-    return 'code' in open ? open : new LentCollection(node, large, address, held, open, minting);
+    return 'code' in open
+      ? open
+      : new LentCollection(node, large, held, open, asked ?? new OwnRows(node, address), minting);
   }
 
   #collections(): LargeCollections {

@@ -4,9 +4,11 @@
  *
  * ```
  *   take      u8 1 | id u64 | asked u64 | count u32 | count × (key, reads u8)
- *                  reads 1: its value matters, 2: so it does, and the node has the rows of a large collection itself
+ *                  reads 1: its value matters, 2: so it does, and the node has the rows of a large collection itself;
+ *                  3: so it does, and the node will ask for the rows that it needs
  *   answer    u8 0 | counter u64 | count × (actor 8 | known u8 | epoch: actor 8, counter u64 | there u8, object | summary: count u64, sum u32)
- *                  known: 1 if the epoch follows, and 2 if the summary of a large collection's rows does
+ *                  known: 1 if the epoch follows, and 2 if the summary of a large collection's rows does;
+ *                  4: behind that, length u32 | the clock of the rows; 8: behind that, rows u64 | elements u64 | length u32 | reach, as a decimal
  *                  if it is too long for a frame: where it is (`../collections/long-answers.ts`)
  *   commit    u8 2 | id u64 | own u32 | safe u8 | count u32 | count × (key, object)
  *                  the first `own` keys are those of this lead. safe 0: it writes these to their replicas;
@@ -26,6 +28,7 @@
  *   key       db u8 | slot u16 | length u32 | key
  * ```
  */
+import type { Extent } from '../../census/collections.js';
 import type { Failure } from '../../failure.js';
 import type { Durability } from '../../replica/replica.js';
 import { Address } from '../../ring/address.js';
@@ -33,6 +36,7 @@ import type { NodeId } from '../../ring/ring.js';
 import { partitionOf, SLOT_COUNT, type Slot, slotsOf } from '../../ring/slots.js';
 import { ACTOR_BYTES, type ActorId } from '../../version/actor.js';
 import { objectFault } from '../../version/codec.js';
+import { decodeSeen, encodeSeen } from '../../version/collection.js';
 import { objectAlone } from '../../version/encoded.js';
 import { FieldReader, FieldWriter, MalformedFields } from '../../wire/byte-fields.js';
 import { DURABILITY_MAX } from '../../wire/limits.js';
@@ -41,10 +45,12 @@ import { decodeReply, encodeReply } from '../asking/forwarded.js';
 import type { ChangedKey, Taken, TakenKey, WantedKey } from './taken.js';
 
 const NODE_ID_BYTES = 20;
-const READS = 1;
-const READS_ALONE = 2;
+/** From 1 on. */
+const ROWS = [undefined, 'own', 'asked'] as const;
 const HAS_EPOCH = 1;
 const HAS_SUMMARY = 2;
+const HAS_CLOCK = 4;
+const HAS_EXTENT = 8;
 const SAYS_HELD = 64;
 
 export type TransactionQuestion =
@@ -87,8 +93,8 @@ export function encodeQuestion(question: TransactionQuestion, partitionCount: nu
     writer.u64(question.asked);
     if (question.stamp !== undefined) writer.raw(encodeStamp(question.stamp));
     writer.u32(question.wanted.length);
-    for (const { address, reads, hasRows, held } of question.wanted) {
-      writeAddress(writer, address, partitionCount).u8(reads ? (hasRows === true ? READS_ALONE : READS) : 0);
+    for (const { address, reads, rows, held } of question.wanted) {
+      writeAddress(writer, address, partitionCount).u8(reads ? 1 + ROWS.indexOf(rows) : 0);
       if (question.stamp === undefined) continue;
       writer.u8(held === undefined ? 0 : 1);
       if (held !== undefined) writer.u32(held.fingerprint);
@@ -132,7 +138,7 @@ function readQuestion(
         const address = readAddress(reader, partitionCount);
         const reads = reader.u8();
         const held = stamp !== undefined && reader.u8() === 1 ? { fingerprint: reader.u32(), atUs } : undefined;
-        return { address, reads: reads !== 0, hasRows: reads === READS_ALONE, held };
+        return { address, reads: reads !== 0, rows: ROWS[reads - 1], held };
       });
       const kind = code === CODES.take ? 'take' : code === CODES.add ? 'add' : 'more';
       return { kind, id, asked, stamp, wanted };
@@ -166,11 +172,17 @@ export function failureIn(answer: Buffer): Failure | undefined {
 
 export function encodeTaken({ counter, keys }: Taken): Buffer {
   const writer = new FieldWriter().u8(0).u64(counter);
-  for (const { object, actor, absentEpoch, summary } of keys) {
-    writer.raw(actor).u8((absentEpoch === undefined ? 0 : HAS_EPOCH) + (summary === undefined ? 0 : HAS_SUMMARY));
+  for (const { object, actor, absentEpoch, summary, atLead } of keys) {
+    const ofRows = (atLead === undefined ? 0 : HAS_CLOCK) + (atLead?.extent === undefined ? 0 : HAS_EXTENT);
+    writer
+      .raw(actor)
+      .u8((absentEpoch === undefined ? 0 : HAS_EPOCH) + (summary === undefined ? 0 : HAS_SUMMARY) + ofRows);
     if (absentEpoch !== undefined) writer.hex(absentEpoch.actor, ACTOR_BYTES).u64(absentEpoch.counter);
     writer.optionalBytes(object === null ? undefined : objectAlone(object));
     if (summary !== undefined) writer.u64(summary.count).u32(summary.sum);
+    if (atLead !== undefined) writer.bytes(encodeSeen(atLead.clock));
+    if (atLead?.extent !== undefined)
+      writer.u64(atLead.extent.rows).u64(atLead.extent.elements).text(String(atLead.extent.reach));
   }
   return writer.finish();
 }
@@ -187,10 +199,18 @@ export function decodeTaken(answer: Buffer, wanted: readonly WantedKey[]): Taken
       (known & HAS_EPOCH) === 0 ? undefined : { actor: reader.hex(ACTOR_BYTES) as ActorId, counter: reader.u64() };
     const object = checked(reader.optionalBytes()) ?? null;
     const summary = (known & HAS_SUMMARY) === 0 ? undefined : { count: reader.u64(), sum: reader.u32() };
-    return { address, actor, absentEpoch, object, summary };
+    const clock = (known & HAS_CLOCK) === 0 ? undefined : decodeSeen(reader.bytes());
+    const extent = (known & HAS_EXTENT) === 0 ? undefined : readExtent(reader);
+    return { address, actor, absentEpoch, object, summary, atLead: clock && { clock, extent } };
   });
   reader.end();
   return { counter, keys };
+}
+
+function readExtent(reader: FieldReader): Extent {
+  const extent = { rows: reader.u64(), elements: reader.u64(), reach: Number(reader.text()) };
+  if (!Number.isFinite(extent.reach) || extent.reach < 0) throw new MalformedFields('a reach is no length');
+  return extent;
 }
 
 export function encodeChanged(changed: readonly ChangedKey[], partitionCount: number): Buffer {
@@ -232,11 +252,15 @@ function readChanged(reader: FieldReader, partitionCount: number): ChangedKey[] 
   });
 }
 
-function writeAddress(writer: FieldWriter, { partition, db, key }: Address, partitionCount: number): FieldWriter {
+export function writeAddress(
+  writer: FieldWriter,
+  { partition, db, key }: Address,
+  partitionCount: number,
+): FieldWriter {
   return writer.u8(db).u16(slotsOf(partition, partitionCount).first).text(key);
 }
 
-function readAddress(reader: FieldReader, partitionCount: number): Address {
+export function readAddress(reader: FieldReader, partitionCount: number): Address {
   const [db, slot] = [reader.u8(), reader.u16() as Slot];
   if (slot >= SLOT_COUNT) throw new MalformedFields(`slot ${slot} does not exist`);
   return new Address(partitionOf(slot, partitionCount), db, reader.text());
@@ -249,7 +273,7 @@ export function readEach<T>(reader: FieldReader, read: () => T): T[] {
   return items;
 }
 
-function checked<T extends Buffer | undefined>(object: T): T {
+export function checked<T extends Buffer | undefined>(object: T): T {
   const fault = object && objectFault(object);
   if (fault !== undefined) throw new MalformedFields(`an object is malformed: ${fault}`);
   return object;

@@ -5,8 +5,8 @@ import { LEAD_GONE_MS, LEADS_GONE_MAX, TRANSACTION_KEYS_MAX, TRANSACTION_RUNS_MA
 import { beforeWriting } from '../outcome.js';
 import { byKeys, inLines, type JointOperation } from './joint-operation.js';
 import { type Open, runOnKeys } from './run-on-keys.js';
-import { eachOnce } from './taken.js';
-import { LEAD_GONE, Transaction } from './transaction.js';
+import { eachOnce, LEAD_GONE } from './taken.js';
+import { Transaction } from './transaction.js';
 import type { ViewedKeys } from './viewed-keys.js';
 
 const TOO_MANY_KEYS: Failure = {

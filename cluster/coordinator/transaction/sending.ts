@@ -1,6 +1,6 @@
 /**
  * Sends operations to another node (`guests.ts`) if they name a long collection of which this node is no replica. Here each transaction would
- * have to fetch all its elements.
+ * have to ask for its rows.
  *
  * All others stay. If the other node dies, nobody can tell whether they have run; a transaction of this node always comes to a known end.
  */
@@ -49,10 +49,9 @@ export class Sending {
     this.#nodeOf = nodeOf;
   }
 
-  wasGiven({ address, object }: TakenKey): void {
-    if (object === null || newestKind(object) !== COLLECTION) return;
-    const count = elementCount(storedValue(object, siblingsOffset(object)));
-    if (count <= LONG_TIMES * this.#nodeOf().smallElementsMax) return;
+  wasGiven(key: TakenKey): void {
+    const { address } = key;
+    if (elementsElsewhere(key) <= LONG_TIMES * this.#nodeOf().smallElementsMax) return;
     const long = this.#long;
     long.delete(address.name);
     long.set(address.name, this.#nowUs() + LONG_KNOWN_MS * 1000);
@@ -178,6 +177,14 @@ export class Sending {
   #nowUs(): number {
     return this.#nodeOf().world.clock.monotonicUs();
   }
+}
+
+/** How many elements a collection has whose rows this node does not use. */
+function elementsElsewhere({ object, summary, atLead }: TakenKey): number {
+  if (atLead !== undefined) return atLead.extent?.elements ?? summary?.count ?? 0;
+  return object === null || newestKind(object) !== COLLECTION
+    ? 0
+    : elementCount(storedValue(object, siblingsOffset(object)));
 }
 
 function isSendable(operation: JointOperation): operation is Sendable {

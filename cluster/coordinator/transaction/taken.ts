@@ -1,10 +1,11 @@
+import type { Extent } from '../../census/collections.js';
 import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
 import type { Durability } from '../../replica/replica.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { ObjectBytes } from '../../version/codec.js';
-import type { Dot } from '../../version/object.js';
+import type { Dot, VersionVector } from '../../version/object.js';
 import type { Peer } from '../../wire/peer.js';
 
 /** A lead has given the keys of a transaction to others, because it could not reach its node. It has written nothing. */
@@ -13,6 +14,9 @@ export const GIVEN_AWAY = {
   reason: 'the transaction took too long, and its keys were given to others',
 } as const satisfies Failure;
 
+/** A lead went away before anything was written. The transaction can begin anew, with the next one. */
+export const LEAD_GONE: Failure = { code: 'Overloaded', reason: 'the nodes that lead its keys keep going away' };
+
 /** A key that an operation on several keys needs. */
 export interface WantedKey {
   readonly address: Address;
@@ -20,8 +24,8 @@ export interface WantedKey {
   readonly reads: boolean;
   /** The operation has not named it, and may not need it. It is only taken along where nobody has to be waited for. */
   readonly isGuess?: boolean;
-  /** Whether the transaction's node is a replica, and so has the rows of a large collection itself. */
-  readonly hasRows?: boolean;
+  /** Where the transaction reads the rows of a large collection: at its own replica, or at the lead. Undefined: it is given all elements. */
+  readonly rows?: 'own' | 'asked' | undefined;
   /** What the transaction's node held of it when it asked, if that can count as a read. */
   readonly held?: HeldThere | undefined;
 }
@@ -48,8 +52,16 @@ export interface TakenKey {
   readonly actor: Buffer;
   /** The epoch of a missing key. Undefined if the lead can't know that the key is missing. */
   readonly absentEpoch: Dot | undefined;
-  /** Of a large collection whose rows the transaction's node has itself: what tells whether they are the same. */
+  /** Of a large collection that is given without its elements: what tells whether rows are the same. */
   readonly summary?: Summary | undefined;
+  /** Beside that, for a node that is no replica. */
+  readonly atLead?: RowsAtLead | undefined;
+}
+
+/** What a replica knows of the rows of a large collection: see `Elements`. */
+export interface RowsAtLead {
+  readonly clock: VersionVector;
+  readonly extent: Extent | undefined;
 }
 
 /** What a lead gives a transaction. All dots that it has minted for these keys are below `counter`. */

@@ -2,7 +2,6 @@
  * The keys that one transaction takes at their lead: it enters their lines one after the other, reads them when its turn has come, and leaves the
  * lines at its end.
  */
-import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
@@ -245,25 +244,28 @@ export class Taking implements QueuedChange {
     const copy = object === undefined ? null : Buffer.from(objectAlone(object));
     // Of several values another one may be the newest.
     if (copy === null || (!isLarge && siblingCount(copy) <= 1)) {
-      this.#tookObject(address, copy, actor);
+      this.#tookObject(address, { object: copy }, actor);
       return;
     }
     const wanted = this.#wanted.find((one) => one.address === address);
     // Nobody looks at what is only overwritten.
     if (wanted?.reads === false) {
-      this.#tookObject(address, copy, actor);
+      this.#tookObject(address, { object: copy }, actor);
       return;
     }
-    const hasRows = wanted?.hasRows === true;
-    void turns.give(address, copy, hasRows).then((given) => {
+    void turns.give(address, copy, wanted?.rows).then((given) => {
       if ('code' in given) this.#fail(given);
-      else this.#tookObject(address, given.object, actor, given.summary);
+      else this.#tookObject(address, given, actor);
     });
   }
 
-  #tookObject(address: Address, object: ObjectBytes | null, actor: Buffer, summary?: Summary): void {
+  #tookObject(
+    address: Address,
+    { object, summary, atLead }: Pick<TakenKey, 'object' | 'summary' | 'atLead'>,
+    actor: Buffer,
+  ): void {
     const absentEpoch = epochOfFlush(this.#node.replica.flushedUpTo(address.db));
-    this.#keys.set(address.name, { address, object, actor, absentEpoch, summary });
+    this.#keys.set(address.name, { address, object, actor, absentEpoch, summary, atLead });
     this.#readSome();
   }
 

@@ -22,13 +22,10 @@ import type { NodeId } from '../../ring/ring.js';
 import { highestCounter } from '../../version/encoded.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND } from '../../wire/queries.js';
-import { knowsLeads, knowsRuns, takesTransactions, VERSION_MAX, VERSION_MIN } from '../../wire/versions.js';
-import type { Stamp } from '../asking/forward-stamp.js';
 import { changedRows } from '../collections/element-rows.js';
 import { areElsewhere, fetchAnswers } from '../collections/long-answers.js';
-import { isPrimary, leadOf } from '../coordinate.js';
+import { leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import { versionOfLead } from '../leading/earlier-versions.js';
 import { askAnyway } from '../leading/relay.js';
 import { beforeWriting, isNothingDone, ofPart } from '../outcome.js';
 import type { Target } from '../target.js';
@@ -46,24 +43,17 @@ import {
   WORK_MS_MAX,
 } from './limits.js';
 import { decodeTaken, encodeQuestion, failureIn, readable, type TransactionQuestion } from './message.js';
-import { nobody, refusalOf } from './refusals.js';
-import { type ChangedKey, GIVEN_AWAY, type Taken, type WantedKey } from './taken.js';
+import { byLead, heldOf, type Part } from './parts.js';
+import { refusalOf } from './refusals.js';
+import { type ChangedKey, GIVEN_AWAY, LEAD_GONE, type Taken, type WantedKey } from './taken.js';
 import { type Lend, ViewedKeys } from './viewed-keys.js';
 import { writeAll } from './write-all.js';
 import { writeOpened } from './write-key.js';
 import { completeNew, newCollectionIn, writeAhead } from './write-new.js';
 
-/** A lead went away before anything was written. The transaction can begin anew, with the next one. */
-export const LEAD_GONE: Failure = { code: 'Overloaded', reason: 'the nodes that lead its keys keep going away' };
 const BUSY: Failure = { code: 'Overloaded', reason: 'other transactions have had its keys for too long' };
 const TOO_SLOW: Failure = { code: 'Overloaded', reason: 'the transaction took too long' };
 const MALFORMED: Failure = { code: 'Overloaded', reason: 'a node answered a transaction badly' };
-
-/** The keys of one lead. */
-interface Part {
-  readonly lead: Target;
-  readonly wanted: WantedKey[];
-}
 
 export class Transaction {
   readonly #node: Coordination;
@@ -186,12 +176,14 @@ export class Transaction {
   }
 
   #lend({ lead }: Part, ...[taken, mint, isNeeded]: Parameters<Lend>): ReturnType<Lend> {
-    const { address, object, actor, summary } = taken;
+    const { address, object, actor, summary, atLead } = taken;
     if (summary === undefined || object === null) return undefined;
     const { turns, world } = this.#node;
     // To open a million elements takes long.
     const working = world.timers.every(HOLD_AGAIN_MS, () => this.#goesOn());
-    return turns.lend(address, object, summary, lead.peer, { actor, mint }, isNeeded).finally(() => working.stop());
+    return turns
+      .lend(address, { object, summary, atLead }, lead.peer, { actor, mint }, isNeeded)
+      .finally(() => working.stop());
   }
 
   /** Writes what has changed, and gives the keys back. Never rejects. */
@@ -290,10 +282,12 @@ export class Transaction {
 
   /** Writes what nobody sees before the commit. */
   async #writeAhead(): Promise<Failure | undefined> {
-    for (const { address, reads } of this.#parts.flatMap(({ wanted }) => wanted)) {
+    for (const [lead, { address, reads }] of this.#parts.flatMap(({ lead, wanted }) =>
+      wanted.map((each) => [lead, each] as const),
+    )) {
       const viewed = this.#keys.get(address);
       // Who only overwrites a key does not know whether other replicas hold something there.
-      const made = reads && viewed !== undefined ? newCollectionIn(this.#node, viewed) : undefined;
+      const made = reads && viewed !== undefined ? newCollectionIn(this.#node, viewed, lead) : undefined;
       const completing = viewed === undefined ? undefined : completeNew(this.#node, this.#keys, viewed);
       if (completing !== undefined) await completing;
       if (viewed === undefined || made === undefined) continue;
@@ -418,41 +412,4 @@ export class Transaction {
       encodeQuestion(question, this.#node.routes.partitionCount),
     );
   }
-}
-
-/** The keys by lead. Undefined: some lead is of a version that knows no transactions. Fails if a key has no reachable lead. */
-function byLead(node: Coordination, wanted: readonly WantedKey[]): Part[] | Failure | undefined {
-  const parts = new Map<Target, WantedKey[]>();
-  for (const one of wanted) {
-    const lead = leadOf(node, one.address);
-    if (lead === undefined) return nobody(node, one);
-    const version = lead.peer === undefined ? VERSION_MAX : versionOfLead(lead.peer);
-    if (!takesTransactions(version)) return undefined;
-    const hasRows = isPrimary(node, one.address) && knowsRuns(version, 'list');
-    const known = parts.get(lead);
-    const key = { address: one.address, reads: one.reads, hasRows };
-    if (known === undefined) parts.set(lead, [key]);
-    else known.push(key);
-  }
-  return [...parts].map(([lead, keys]) => ({ lead, wanted: keys }));
-}
-
-/** What this node holds of these keys: where a lead holds the same, two replicas are read. */
-function heldOf(
-  { forwarding, leads, replica, world }: Coordination,
-  peer: Peer,
-  wanted: readonly WantedKey[],
-): { readonly stamp?: Stamp; readonly wanted: readonly WantedKey[] } {
-  // Who passes it on has a clock of its own.
-  const isKnown = knowsLeads(peer.version() ?? VERSION_MIN) && leads.via(peer.id) === undefined && leads.areAllWhole;
-  if (!isKnown) return { wanted };
-  const atUs = world.clock.monotonicUs();
-  const { process, withinMs } = forwarding;
-  const held = wanted.map((each) => {
-    const { address, reads } = each;
-    const object = reads && replica.serves(address.partition) ? replica.peek(address) : undefined;
-    if (object === undefined) return each;
-    return { ...each, held: { fingerprint: object === null ? 0 : replica.fingerprint(address, object), atUs } };
-  });
-  return { stamp: { process, sentUs: atUs, withinMs }, wanted: held };
 }

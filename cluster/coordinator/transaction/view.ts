@@ -135,8 +135,12 @@ export class View implements Keys {
       // The key was taken from its lead.
       place: Math.max(0, routes.placement(address.partition, n).targets.findIndex(isReachable)),
       openWith: this.#node.openWith,
-      elementsSeen: () => this.#node.replica.elements.clock(address),
+      elementsSeen: () => this.elementsSeen(address),
     };
+  }
+
+  elementsSeen(address: Address): VersionVector {
+    return this.#keys.get(address)?.taken.atLead?.clock ?? this.#session.elementsSeen(address);
   }
 
   isOpen(address: Address): boolean {

@@ -1,17 +1,21 @@
 /** Large collections that a transaction has put under its keys. Their elements are written before the transaction's commit. */
 import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
-import { elementsOf } from '../../ring/address.js';
+import { type Address, elementsOf } from '../../ring/address.js';
 import { decodeObject } from '../../version/codec.js';
 import { decodeCollection, type Element, elementCount } from '../../version/collection.js';
 import { newestKind } from '../../version/encoded.js';
 import { keyExpiryMs } from '../../version/key-expiry.js';
 import { COLLECTION } from '../../version/kinds.js';
-import { allKnowRuns } from '../collections/element-runs.js';
+import { lendsRows } from '../../wire/versions.js';
+import { OwnRows, type RowsToWrite } from '../collections/collection-rows.js';
+import { writtenByLead } from '../collections/lead-rows.js';
 import { NEW_IN_RUNS_AT_ONCE } from '../collections/limits.js';
 import { type NewCollection, writeNew } from '../collections/new-collection.js';
 import { isPrimary } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
+import { versionOfLead } from '../leading/earlier-versions.js';
+import type { Target } from '../target.js';
 import { ONE_VALUE_BYTES_MAX } from './limits.js';
 import type { ViewedKey, ViewedKeys } from './viewed-keys.js';
 
@@ -19,17 +23,24 @@ type Changes = ReadonlyMap<string, Element | undefined>;
 
 const NO_CHANGES: Changes = new Map();
 
+interface Ahead extends NewCollection {
+  readonly rows: RowsToWrite;
+}
+
 /** What is written ahead of this key. Undefined: it goes with the commit. */
 export function newCollectionIn(
   node: Coordination,
   { taken, object, opened, lent }: ViewedKey,
-): NewCollection | undefined {
+  lead: Target,
+): Ahead | undefined {
   const { databases, smallElementsMax } = node;
   const { address, object: before } = taken;
   if (lent !== undefined || object === null || object === before || newestKind(object) !== COLLECTION) return undefined;
   const [sibling, ...others] = decodeObject(object).siblings;
   if (sibling === undefined || others.length > 0 || opened?.isMissing === true) return undefined;
-  if (!isPrimary(node, address) || databases.missingAt(elementsOf(address.db)) !== undefined) return undefined;
+  if (databases.missingAt(elementsOf(address.db)) !== undefined) return undefined;
+  const rows = writerOfRows(node, address, lead);
+  if (rows === undefined) return undefined;
   const later = opened?.takeLater();
   const changes = opened === undefined ? NO_CHANGES : opened.changes();
   if (changes === null) {
@@ -42,7 +53,13 @@ export function newCollectionIn(
   if (isSmall && later === undefined) return undefined;
   const { type, clock, elements } = decodeCollection(sibling.value);
   const expiryMs = opened?.expiryMs ?? keyExpiryMs(sibling);
-  return { type, clock, expiryMs, elements: changed(elements, changes, later ?? []) };
+  return { type, clock, expiryMs, elements: changed(elements, changes, later ?? []), rows };
+}
+
+/** Undefined: this node is no replica, and the lead is of an earlier release. */
+function writerOfRows(node: Coordination, address: Address, { peer }: Target): RowsToWrite | undefined {
+  if (isPrimary(node, address)) return new OwnRows(node, address);
+  return peer !== undefined && lendsRows(versionOfLead(peer)) ? writtenByLead(node, peer, address) : undefined;
 }
 
 /** Writes it, and leaves the head to the commit. */
@@ -50,11 +67,10 @@ export async function writeAhead(
   node: Coordination,
   keys: ViewedKeys,
   viewed: ViewedKey,
-  made: NewCollection,
+  made: Ahead,
 ): Promise<Failure | undefined> {
   const { address, actor, object: before } = viewed.taken;
-  const joins = allKnowRuns(node.routes, address, made.type);
-  const object = await writeNew(node, address, before, made, { actor, mint: keys.mint }, joins, keys.goesOn);
+  const object = await writeNew(node, address, before, made, { actor, mint: keys.mint }, made.rows, keys.goesOn);
   if ('code' in object) return object;
   viewed.object = object;
   viewed.opened = undefined;

@@ -235,7 +235,7 @@ function* firstChange(server: Server, keys: Keys, watched: readonly WatchedKey[]
     // state.
     const isNothing = (dbNow !== address.db || now === NOTHING) && !isThere(now) && !isThere(state);
     if (now !== state && !isNothing) return 'changed';
-    if (hasNewElements(server, keys, address.in(dbNow), object, { state, moment })) return 'changed';
+    if (hasNewElements(keys, address.in(dbNow), object, { state, moment })) return 'changed';
   }
   return 'done';
 }

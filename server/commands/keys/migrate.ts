@@ -204,7 +204,7 @@ function* deleting(server: Server, within: Keys, taken: SentKeys['taken']): Step
   const failure = yield* getEach(within, [...marks.keys()], (address, object) => {
     const mark = marks.get(address);
     const isSame = mark?.state === stateOf(server, address, object);
-    if (isSame && !hasNewElements(server, within, address, object, mark)) same.push(address);
+    if (isSame && !hasNewElements(within, address, object, mark)) same.push(address);
     return true;
   });
   if (failure !== undefined) return failure;

@@ -27,7 +27,7 @@ async function apartFromLead(t: ExecutionContext) {
   return { lead: cluster[leadAt], atLead: clients[leadAt], client: clients[at], own: cluster[at], sent, counts };
 }
 
-test('a node fetches a long collection for one script, and sends the next ones to where it is', async (t) => {
+test('a node runs one script on a long collection of others, and sends the next ones to where it is', async (t) => {
   const { clients, counts } = await clusterWith(t, 1_100);
   const replies = await Promise.all(clients.map((client) => client.ask(`${COUNT}\r\n`.repeat(20))));
   const seen = replies.flatMap((reply) => reply.match(/\d+/g) ?? []).map(Number);

@@ -1,0 +1,64 @@
+/** Which leads a transaction asks for its keys, and what it tells them. */
+import type { Failure } from '../../failure.js';
+import type { Peer } from '../../wire/peer.js';
+import { knowsLeads, knowsRuns, lendsRows, takesTransactions, VERSION_MAX, VERSION_MIN } from '../../wire/versions.js';
+import type { Stamp } from '../asking/forward-stamp.js';
+import { isPrimary, leadOf } from '../coordinate.js';
+import type { Coordination } from '../coordination.js';
+import { versionOfLead } from '../leading/earlier-versions.js';
+import type { Target } from '../target.js';
+import { nobody } from './refusals.js';
+import type { WantedKey } from './taken.js';
+
+/** The keys of one lead. */
+export interface Part {
+  readonly lead: Target;
+  readonly wanted: WantedKey[];
+}
+
+/** The keys by lead. Undefined: some lead is of a version that knows no transactions. Fails if a key has no reachable lead. */
+export function byLead(node: Coordination, wanted: readonly WantedKey[]): Part[] | Failure | undefined {
+  const parts = new Map<Target, WantedKey[]>();
+  for (const one of wanted) {
+    const lead = leadOf(node, one.address);
+    if (lead === undefined) return nobody(node, one);
+    const version = lead.peer === undefined ? VERSION_MAX : versionOfLead(lead.peer);
+    if (!takesTransactions(version)) return undefined;
+    const known = parts.get(lead);
+    const key = { address: one.address, reads: one.reads, rows: whereRowsAre(node, one, lead, version) };
+    if (known === undefined) parts.set(lead, [key]);
+    else known.push(key);
+  }
+  return [...parts].map(([lead, keys]) => ({ lead, wanted: keys }));
+}
+
+/** See `WantedKey.rows`. `version`: that of the lead. */
+function whereRowsAre(
+  node: Coordination,
+  { address }: WantedKey,
+  { peer }: Target,
+  version: number,
+): WantedKey['rows'] {
+  if (isPrimary(node, address)) return knowsRuns(version, 'list') ? 'own' : undefined;
+  return peer !== undefined && lendsRows(version) ? 'asked' : undefined;
+}
+
+/** What this node holds of these keys: where a lead holds the same, two replicas are read. */
+export function heldOf(
+  { forwarding, leads, replica, world }: Coordination,
+  peer: Peer,
+  wanted: readonly WantedKey[],
+): { readonly stamp?: Stamp; readonly wanted: readonly WantedKey[] } {
+  // Who passes it on has a clock of its own.
+  const isKnown = knowsLeads(peer.version() ?? VERSION_MIN) && leads.via(peer.id) === undefined && leads.areAllWhole;
+  if (!isKnown) return { wanted };
+  const atUs = world.clock.monotonicUs();
+  const { process, withinMs } = forwarding;
+  const held = wanted.map((each) => {
+    const { address, reads } = each;
+    const object = reads && replica.serves(address.partition) ? replica.peek(address) : undefined;
+    if (object === undefined) return each;
+    return { ...each, held: { fingerprint: object === null ? 0 : replica.fingerprint(address, object), atUs } };
+  });
+  return { stamp: { process, sentUs: atUs, withinMs }, wanted: held };
+}
