@@ -16,6 +16,8 @@ import { REFUSED, Story } from './story.js';
 const SECOND_MS = 1_000;
 const LOGGED = { ...ROW, durability: 'log' } as const;
 const KEY = 'key';
+/** Each change of the timing moves what a seed shows. */
+const SEEDS_MAX = 100;
 /** What no single lead of a key would do. */
 const WRONG = /^(lost|twice|same number|two holders|wrong sum)/;
 
@@ -108,7 +110,7 @@ async function beforeHoldersAreBack(): Promise<string> {
 }
 
 interface Finding {
-  /** Instead of that of the trouble. */
+  /** The first that is tried, instead of that of the trouble. */
   readonly seed?: number;
   /** Rules that make up for this one. */
   readonly alsoBroken?: readonly ('who is out is refused' | 'who is out is told on the first link')[];
@@ -131,9 +133,12 @@ function finds<K extends PropertyKey, T extends Record<K, unknown>>(
     if (alsoBroken.includes('who is out is refused')) breaks(t, InboundRequests.prototype, 'refusesLead', () => false);
     if (alsoBroken.includes('who is out is told on the first link'))
       breaks(t, Peer.prototype, 'onTrial', () => undefined);
-    const violations = (await runTrouble(seed === undefined ? trouble : { ...trouble, seed })).filter((violation) =>
-      WRONG.test(violation),
-    );
+    const first = seed ?? trouble.seed ?? 1;
+    let violations: readonly string[] = [];
+    for (let next = first; next < first + SEEDS_MAX && violations.length === 0; next++) {
+      violations = (await runTrouble({ ...trouble, seed: next })).filter((violation) => WRONG.test(violation));
+      t.log(`seed ${next}`);
+    }
     t.log(violations);
     t.true(violations.length > 0);
   });

@@ -23,8 +23,6 @@ export interface Trouble {
   readonly seed?: number;
   /** 5 if absent. */
   readonly nodes?: number;
-  /** Messages take up to so much longer than others: `JITTER_US` if absent. */
-  readonly jitterUs?: number;
   /** `ROWS` if absent. */
   readonly rows?: readonly KeyspaceRow[];
   /** What all nodes speak at first: the latest version of the peer protocol if absent. */
@@ -34,7 +32,7 @@ export interface Trouble {
   readonly happens: (story: Story) => Promise<void>;
   /** Whether a client may be told an error. */
   readonly mayFail?: boolean;
-  /** False: nobody moves money. Transactions that a node leaves half done are another question than who leads. */
+  /** False: nobody moves money. A transaction of a node that is cut off may end after others have gone on. */
   readonly transfer?: boolean;
 }
 
@@ -73,7 +71,6 @@ export const TROUBLES: Readonly<Record<string, Trouble>> = {
   'while a node comes back whose disk was emptied': {
     seed: 4,
     mayFail: true,
-    transfer: false,
     async happens(story) {
       await story.emptyDisk(story.node(3), SECOND_MS);
       await story.pass(5 * SECOND_MS);
@@ -81,7 +78,6 @@ export const TROUBLES: Readonly<Record<string, Trouble>> = {
   },
   'while a node dies that hands its keys over to two new ones': {
     mayFail: true,
-    transfer: false,
     async happens(story) {
       story.join();
       story.join();
@@ -124,8 +120,7 @@ export const TROUBLES: Readonly<Record<string, Trouble>> = {
       }
     },
   },
-  'also what moves money while a node dies': {
-    jitterUs: 0,
+  'while a node dies': {
     mayFail: true,
     async happens(story) {
       story.node(1).crash('process');
@@ -134,7 +129,6 @@ export const TROUBLES: Readonly<Record<string, Trouble>> = {
   },
   'while nodes learn at different times that one has died': {
     mayFail: true,
-    transfer: false,
     async happens(story) {
       story.cut(story.node(1), story.node(2));
       story.cut(story.node(1), story.node(3));
@@ -234,9 +228,9 @@ export const TROUBLES: Readonly<Record<string, Trouble>> = {
 
 /** What is wrong in the end, in words. */
 export async function runTrouble(trouble: Trouble): Promise<readonly string[]> {
-  const { nodes, rows = ROWS, jitterUs = JITTER_US, protocolVersion, before, happens } = trouble;
+  const { nodes, rows = ROWS, protocolVersion, before, happens } = trouble;
   const { mayFail = false, transfer, seed = 1 } = trouble;
-  const more = { isElastic: true, jitterUs, protocolVersionMax: protocolVersion };
+  const more = { isElastic: true, jitterUs: JITTER_US, protocolVersionMax: protocolVersion };
   const story = await Story.begin(rows, nodes, more);
   const clients = await LeadClients.open(story.small);
   await before?.(story);

@@ -87,6 +87,23 @@ test.serial('if one lead has written its part when the client’s node dies, the
   t.deepEqual([await story.read(leadOfX, x), await story.read(leadOfX, y)], [['new'], ['new']]);
 });
 
+test.serial('if a node dies with its own part of a transaction, the next lead of that key reads it', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin([ROW]);
+  const [x, dying, next] = story.key();
+  const other = story.another(...story.primariesOf(x));
+  const y = story.keyLedBy(other);
+  story.transact(dying, [x, y], async (within) => {
+    // It writes its own part when the other lead has answered.
+    story.delay(other, dying, GONE_MS);
+    await setting([x, y], 'new')(within);
+  });
+  await story.until('the other lead to write', () => story.holds(other, y));
+  dying.crash('process');
+  await story.pass(20);
+  t.is(await story.tells(next, 'append', x, '!'), '4');
+});
+
 test.serial('leads that ask different nodes how a transaction has ended all end it in the same way', async (t) => {
   t.timeout(BUSY_MS);
   const story = await Story.begin([STRICT_ROW]);

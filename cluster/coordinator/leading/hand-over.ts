@@ -1,13 +1,14 @@
 import type { Timers } from '../../ports/timers.js';
 import type { WritesUnderWay } from '../copies/writes-under-way.js';
 import { HELD_MS } from '../transaction/limits.js';
+import type { GivesKeys } from '../transaction/taken.js';
 import type { KeyLines } from './key-lines.js';
 import { HAND_OVER_MS, HAND_OVER_MS_MAX } from './limits.js';
 
 /** What a node has under way as the lead of keys. */
 export interface Leading {
   readonly forwarding: { readonly withinMs: number };
-  readonly takenKeys: { letGoAll(isMeant?: (key: string) => boolean): void };
+  readonly takenKeys: Pick<GivesKeys, 'letGoAll' | 'whenWritten'>;
   readonly keyLines: Pick<KeyLines, 'mayLack' | 'whenEnded'>;
   readonly writes: Pick<WritesUnderWay, 'whenAnswered'>;
 }
@@ -33,7 +34,11 @@ export function whenHandedOver(
         resolve();
       };
       // What others read from now on has to have what is under way.
-      const end = (): void => writes.whenAnswered(finish);
+      const end = (): void => {
+        const written = takenKeys.whenWritten();
+        if (written === undefined) writes.whenAnswered(finish);
+        else void written.then(() => writes.whenAnswered(finish));
+      };
       if (pauseMs === 0) end();
       else timers.after(pauseMs, end);
     });

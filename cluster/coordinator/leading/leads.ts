@@ -89,6 +89,8 @@ export class Leads implements KnowsLeads {
   #news = 1;
   /** Up to which news each other node knows. */
   readonly #told = new Map<NodeId, number>();
+  /** Up to which news this node has written the rest of the transactions that it knows. */
+  #writtenAt = 0;
   /** Those whose last link has not counted yet. */
   readonly #onTrial = new WeakSet<Peer>();
   readonly #lostLinks: LostLinks;
@@ -336,7 +338,7 @@ export class Leads implements KnowsLeads {
   }
 
   #areTold(): boolean {
-    if (this.#hasStoodStill) return false;
+    if (this.#hasStoodStill || this.#writtenAt !== this.#news) return false;
     for (const peer of this.#around.others.values()) {
       if (this.#isInReach(peer) && this.#told.get(peer.id) !== this.#news) return false;
     }
@@ -430,6 +432,9 @@ export class Leads implements KnowsLeads {
       const news = this.#news;
       const told = await Promise.all(untold.map((peer) => this.#tell(peer)));
       const areAll = told.every(Boolean);
+      // As the others have done before they answered.
+      if (areAll && !this.#isStopped && this.#writtenAt !== news) await this.#leading().takenKeys.whenWritten();
+      if (areAll) this.#writtenAt = news;
       if (this.#isStopped) return;
       if (areAll && hasStoodStill && news === this.#news) this.#hasStoodStill = false;
       // What came meanwhile is only for those to hear who wait for it.

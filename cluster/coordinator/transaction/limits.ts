@@ -13,6 +13,8 @@ export const COMMIT_MS_MAX = 8_000;
  * ended: once a node is silent for `SILENT_MAX_MS`, others lead its keys.
  */
 export const COMMIT_LATE_MS = 300;
+/** So long a new lead waits until others have written what was committed. */
+export const WRITTEN_MS_MAX = 2 * COMMIT_LATE_MS;
 /** So long a transaction waits for leads to say whether its keys are free, before it waits for each of them in turn. */
 export const TAKE_FREE_MS_MAX = 100;
 /** How long a transaction waits for its keys while others have them. */

@@ -19,7 +19,7 @@ import { QUERY_KIND } from '../../wire/queries.js';
 import type { Coordination } from '../coordination.js';
 import { mergeAll } from './commit-at-all.js';
 import { LaterLetGo } from './later-let-go.js';
-import { COMMIT_LATE_MS, LOOKS_GONE, TRANSACTION_MS_MAX, TRANSACTIONS_LOOK_MS } from './limits.js';
+import { COMMIT_LATE_MS, LOOKS_GONE, TRANSACTION_MS_MAX, TRANSACTIONS_LOOK_MS, WRITTEN_MS_MAX } from './limits.js';
 import { decodeChanged, encodeQuestion, readable } from './message.js';
 import { type ChangedKey, GIVEN_AWAY, type GivesKeys, type TakeDone, type WantedKey } from './taken.js';
 import { Taking } from './taking.js';
@@ -38,6 +38,7 @@ export class TakenKeys implements GivesKeys {
   readonly #takings = new Map<string, Taking>();
   /** What transactions of other leads' keys have written, until all of these have it. */
   readonly #ended = new Map<string, Ended>();
+  readonly #commits = new Set<Promise<unknown>>();
   readonly #names = new Set<string>();
   readonly #laterLetGo = new LaterLetGo();
   #look: Timer | undefined;
@@ -131,7 +132,7 @@ export class TakenKeys implements GivesKeys {
     }
     if (own < changed.length) {
       const atUs = this.#node.world.clock.monotonicUs();
-      this.#ended.set(name, { owner, life: this.#lifeOf(owner), changed, atUs, isDone: false });
+      this.#ended.set(name, { owner, life: this.#lifeOf(owner), changed, atUs });
       this.#watch();
     } else if (taking === undefined) {
       this.letGo(owner, id);
@@ -189,6 +190,30 @@ export class TakenKeys implements GivesKeys {
     }
   }
 
+  commits<T>(writing: Promise<T>): Promise<T> {
+    this.#commits.add(writing);
+    void writing.then(() => this.#commits.delete(writing));
+    return writing;
+  }
+
+  whenWritten(): Promise<void> | undefined {
+    const all = [...this.#commits, ...Array.from(this.#ended.values(), (ended) => this.#writeAll(ended))];
+    if (all.length === 0) return undefined;
+    return new Promise((resolve) => {
+      const limit = this.#node.world.timers.after(WRITTEN_MS_MAX, resolve);
+      void Promise.all(all).then(() => {
+        limit.stop();
+        resolve();
+      });
+    });
+  }
+
+  /** Once, in place of the transaction's own node. */
+  #writeAll(ended: Ended): Promise<unknown> {
+    ended.writing ??= new Promise((resolve) => writeAll(this.#node, ended.changed, 'part', resolve));
+    return ended.writing;
+  }
+
   letGoLater(peer: Peer, id: number): void {
     this.#laterLetGo.add(this.#node, peer, id);
   }
@@ -236,8 +261,7 @@ export class TakenKeys implements GivesKeys {
     for (const [name, ended] of this.#ended) {
       // Other leads may not have got it, or may stand still. Whoever leads their keys next has to find it there.
       if (!this.#isGone(ended) && this.#ageMs(ended) < COMMIT_LATE_MS) continue;
-      if (!ended.isDone) writeAll(this.#node, ended.changed, 'part', () => undefined);
-      ended.isDone = true;
+      void this.#writeAll(ended);
       if (this.#ageMs(ended) > 2 * TRANSACTION_MS_MAX) this.#ended.delete(name);
     }
     if (this.#takings.size > 0 || this.#ended.size > 0) return;
@@ -297,8 +321,8 @@ interface Ended {
   readonly life: string | undefined;
   readonly changed: readonly ChangedKey[];
   readonly atUs: number;
-  /** Whether this node has written all of it, because the transaction's own node has gone. */
-  isDone: boolean;
+  /** Once this node has begun to write all of it. */
+  writing?: Promise<unknown>;
 }
 
 function nameOf(owner: NodeId, id: number): string {

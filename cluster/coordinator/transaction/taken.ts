@@ -115,6 +115,13 @@ export interface GivesKeys {
   letGo(owner: NodeId, id: number): void;
   /** Others lead these keys, or have led them, so whoever has taken some has old ones. By the names of their addresses; all if absent. */
   letGoAll(isMeant?: (key: string) => boolean): void;
+  /** A transaction of this node has begun to write. Gives `writing` back. */
+  commits<T>(writing: Promise<T>): Promise<T>;
+  /**
+   * Resolves when all is written of the transactions whose ends this node knows, or that has taken too long. A lead may have gone with its part, and
+   * the next one has to read it. Undefined: there are none.
+   */
+  whenWritten(): Promise<void> | undefined;
   /** Tells a node soon that a transaction of this one has ended everywhere. */
   letGoLater(peer: Peer, id: number): void;
   /** The node stops. Whoever tries something again and again for a transaction gives up. */

@@ -214,7 +214,19 @@ export class Transaction {
     this.#keys.end();
     // What is written from now on has a higher counter.
     for (const { object } of changed) this.#node.hybridClock.observe(highestCounter(object));
-    if (shared !== undefined) return commitAtAll(this.#node, this.#id, shared, writing, changed);
+    return this.#node.takenKeys.commits(
+      shared === undefined
+        ? this.#commitAtLeads(writing, changed, isLong)
+        : commitAtAll(this.#node, this.#id, shared, writing, changed),
+    );
+  }
+
+  /** `isLong`: this node writes to the replicas itself. */
+  async #commitAtLeads(
+    writing: readonly Led[],
+    changed: readonly ChangedKey[],
+    isLong: boolean,
+  ): Promise<Failure | undefined> {
     const commit = (led: Led): Promise<Failure | undefined> =>
       isLong ? this.#write(led.own) : this.#commitAt(led, writing);
     const failures = await Promise.all(writing.filter(({ lead }) => lead.peer !== undefined).map(commit));
@@ -230,16 +242,12 @@ export class Transaction {
       return LEAD_GONE;
     }
     const lacksRoom = failure.code === 'StoreFailed' && isNothingDone(failure);
-    return lacksRoom ? this.#writeWithoutLead(writing, changed, leads) : failure;
+    return lacksRoom ? this.#writeWithoutLead(writing, changed) : failure;
   }
 
   /** The only lead has no room for what has changed, and keeps the keys until others have it. */
-  async #writeWithoutLead(
-    writing: readonly Led[],
-    changed: readonly ChangedKey[],
-    leads: readonly Target[],
-  ): Promise<Failure | undefined> {
-    const shared = sharedReplicas(this.#node, changed, leads);
+  async #writeWithoutLead(writing: readonly Led[], changed: readonly ChangedKey[]): Promise<Failure | undefined> {
+    const shared = sharedReplicas(this.#node, changed, [this.#parts[0].lead]);
     if (shared !== undefined) return commitAtAll(this.#node, this.#id, shared, writing, changed);
     const failure = await new Promise<Failure | undefined>((resolve) =>
       writeAll(this.#node, changed, 'whole', resolve),

@@ -72,7 +72,7 @@ export class LeadingNode {
       },
       () => ({
         forwarding: { withinMs: 50 },
-        takenKeys: { letGoAll: () => undefined },
+        takenKeys: { letGoAll: () => undefined, whenWritten: () => undefined },
         keyLines: this.queues,
         writes: this.writes,
       }),
