@@ -188,3 +188,20 @@ export class FieldReader {
     return start;
   }
 }
+
+/** The result of `read`. Undefined: the bytes were malformed. */
+export function readable<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof MalformedFields) return undefined;
+    throw error;
+  }
+}
+
+/** Reads a count, and then that many items. A count that is too high ends with the bytes. */
+export function readEach<T>(reader: FieldReader, read: () => T): T[] {
+  const items: T[] = [];
+  for (let left = reader.u32(); left > 0; left--) items.push(read());
+  return items;
+}

@@ -2,6 +2,7 @@
 import test from 'ava';
 import type { Keys } from '../../cluster/coordinator/keys.js';
 import { BUSY_MS } from './busy.js';
+import { runCommand } from './command.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';
 import { add, Story } from './story.js';
@@ -15,8 +16,8 @@ async function begin() {
   const client = story.another(...primaries);
   const long = `{${key}}long`;
   await story.run(lead, 'SADD', long, ...Array.from({ length: 1_100 }, (_, at) => `${at}`));
-  const fetching = story.transact(client, [long], () => Promise.resolve());
-  await story.until('the collection to be fetched', () => fetching.answer === 'done');
+  const first = story.transact(client, [long], () => Promise.resolve());
+  await story.until('the node to know that it is long', () => first.answer === 'done');
   /** Where the operation has run. */
   const ranAt: Machine[] = [];
   const operationAt = (machine: Machine, workMs: number) => ({
@@ -48,7 +49,7 @@ async function begin() {
     await story.until('an answer', () => asked.answer !== undefined);
     return asked.answer;
   };
-  return { story, key, lead, client, ranAt, send, ended };
+  return { story, key, long, lead, client, ranAt, send, ended };
 }
 
 test.serial('an operation that takes longer than a request may is answered, and runs once', async (t) => {
@@ -96,3 +97,20 @@ test.serial('a lead that stops ends what it runs, and what comes then runs at it
   t.true(ranAt.length === 2 && ranAt[1] === client);
   t.deepEqual(await story.read(client, key), ['2']);
 });
+
+test.serial(
+  'a transaction that stays at its node begins anew if the lead dies of which it asks for rows',
+  async (t) => {
+    t.timeout(BUSY_MS);
+    const { story, long, lead, client, ended } = await begin();
+    let removed = '';
+    const asked = story.transact(client, [long], async (within) => {
+      if (lead.life !== undefined) lead.crash('process');
+      runCommand(within, ['srem', long, '7', 'none'], (_failure, reply) => {
+        removed = reply;
+      });
+    });
+    t.deepEqual([await ended(asked), removed], ['done', ':1']);
+    t.is(await story.run(client, 'scard', long), ':1099');
+  },
+);

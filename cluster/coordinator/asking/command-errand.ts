@@ -6,7 +6,7 @@ import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
 import { commandChange, decodeAnswers } from '../changes/command.js';
 import type { Operate } from '../changes/operation.js';
-import { ASK_AGAIN_MS, ASK_AGAIN_MS_MAX, COMMANDS_A_TURN_MAX } from '../collections/limits.js';
+import { COMMANDS_A_TURN_MAX } from '../collections/limits.js';
 import { areElsewhere, awaitReply, comeLater, fetchAnswers } from '../collections/long-answers.js';
 import { AskedCommands, type CommandsDone } from '../leading/asked.js';
 import { isOpening } from '../leading/runs-turns.js';
@@ -25,8 +25,6 @@ export class CommandErrand extends Errand {
   #change: Operate | undefined;
   /** Of a run at this node. */
   #answers = NO_ANSWERS;
-  /** Until when commands that have changed nothing are sent again (monotonic). Undefined: they were sent once. */
-  #untilUs: number | undefined;
 
   /** `over` is called when all are answered. */
   constructor(road: Carrier, address: Address, commands: readonly ClientCommand[], over?: () => void) {
@@ -117,16 +115,9 @@ export class CommandErrand extends Errand {
     this.#over?.();
   }
 
-  /** Sends commands that have changed nothing once more, a little later. False: that has been tried for long enough. */
   #sendsAgain(commands: readonly ClientCommand[]): boolean {
-    const { clock, timers } = this.road.node.world;
-    const nowUs = clock.monotonicUs();
-    const untilUs = this.#untilUs ?? nowUs + ASK_AGAIN_MS_MAX * 1000;
-    if (nowUs > untilUs) return false;
     const next = new CommandErrand(this.road, this.address, commands, this.#over);
     next.#sharers = this.#sharers;
-    next.#untilUs = untilUs;
-    timers.after(ASK_AGAIN_MS, () => next.start());
-    return true;
+    return this.sendsInItsPlace(next);
   }
 }

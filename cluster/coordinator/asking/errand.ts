@@ -82,6 +82,8 @@ export abstract class Errand implements Modification, ReplyHandler {
   #soughtUs: number | undefined;
   /** How many leads may have run it. */
   #runs = 0;
+  /** Until when others are sent in its place (monotonic). Undefined: it is the first. */
+  #resentUntilUs: number | undefined;
   #failure: Failure | undefined;
   #hasRunInTurn = false;
 
@@ -127,6 +129,16 @@ export abstract class Errand implements Modification, ReplyHandler {
       this.start();
     };
     replica.load(this.address, { loaded });
+  }
+
+  /** For what has changed nothing: `next` sets out a little later. False: that has been tried for long enough. */
+  protected sendsInItsPlace(next: Errand): boolean {
+    const { clock, timers } = this.road.node.world;
+    const nowUs = clock.monotonicUs();
+    next.#resentUntilUs = this.#resentUntilUs ?? nowUs + ASK_AGAIN_MS_MAX * 1000;
+    if (nowUs > next.#resentUntilUs) return false;
+    timers.after(ASK_AGAIN_MS, () => next.start());
+    return true;
   }
 
   protected runHere(): void {
@@ -312,8 +324,6 @@ export class ChangeErrand extends Errand {
   readonly change: Change;
   protected readonly onlyReads = false;
   readonly #done: (reply: ForwardedReply) => void;
-  /** Until when it is sent again while its key is busy (monotonic). Undefined: it was sent once. */
-  untilUs: number | undefined;
 
   constructor(road: Carrier, address: Address, change: Change, done: (reply: ForwardedReply) => void) {
     super(road, address);
@@ -322,18 +332,8 @@ export class ChangeErrand extends Errand {
   }
 
   protected ended(reply: ForwardedReply): void {
-    if (!isOpening(reply.failure) || !this.#sendsAgain()) this.#done(reply);
-  }
-
-  /** False: that has been tried for long enough. */
-  #sendsAgain(): boolean {
-    const { clock, timers } = this.road.node.world;
-    const nowUs = clock.monotonicUs();
-    const next = new ChangeErrand(this.road, this.address, this.change, this.#done);
-    next.untilUs = this.untilUs ?? nowUs + ASK_AGAIN_MS_MAX * 1000;
-    if (nowUs > next.untilUs) return false;
-    timers.after(ASK_AGAIN_MS, () => next.start());
-    return true;
+    const next = isOpening(reply.failure) && new ChangeErrand(this.road, this.address, this.change, this.#done);
+    if (!next || !this.sendsInItsPlace(next)) this.#done(reply);
   }
 }
 

@@ -10,11 +10,10 @@
 import { ask } from '../../background/peer-calls.js';
 import type { Timers } from '../../ports/timers.js';
 import type { NodeId } from '../../ring/ring.js';
-import { FieldReader, FieldWriter } from '../../wire/byte-fields.js';
+import { FieldReader, FieldWriter, readable } from '../../wire/byte-fields.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import { decodeReply, encodeReply, type ForwardedReply } from '../asking/forwarded.js';
-import { readable } from '../transaction/message.js';
 import {
   ANSWER_KEPT_MS,
   ANSWER_PIECE_BYTES,

@@ -23,9 +23,9 @@ import type { ObjectBytes } from '../../version/codec.js';
 import { decodeSeen, encodeSeen } from '../../version/collection.js';
 import { objectAlone } from '../../version/encoded.js';
 import type { VersionVector } from '../../version/object.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../../wire/byte-fields.js';
+import { FieldReader, FieldWriter, MalformedFields, readEach } from '../../wire/byte-fields.js';
 import type { Policy } from '../copies/row-put.js';
-import { checked, readAddress, readEach, writeAddress } from '../transaction/message.js';
+import { checked, readAddress, writeAddress } from '../transaction/message.js';
 
 export type RowsQuestion = { readonly owner: Address } & (
   | { readonly kind: 'range'; readonly summary: Summary; readonly range: ElementRange }

@@ -17,7 +17,7 @@ import type { World } from '../../ports/world.js';
 import { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
-import { MalformedFields } from '../../wire/byte-fields.js';
+import { readable } from '../../wire/byte-fields.js';
 import { NOTICE_MS } from '../../wire/limits.js';
 import type { Peer } from '../../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../../wire/queries.js';
@@ -28,7 +28,7 @@ import { isEarlier, tellEarlier } from './earlier-versions.js';
 import { type Leading, whenHandedOver } from './hand-over.js';
 import type { QueuedChange } from './key-lines.js';
 import type { KnowsLeads } from './knows-leads.js';
-import { encodeNote, encodeOwed, type LeadsMessage, readLeadsMessage } from './leads-message.js';
+import { encodeNote, encodeOwed, readLeadsMessage } from './leads-message.js';
 import {
   COME_IN_MS,
   COMPARED_MAX,
@@ -280,11 +280,8 @@ export class Leads implements KnowsLeads {
 
   /** Answers `QUERY_KIND.leads`. */
   readonly answer: AnswerQuery = (from, body, answer) => {
-    let message: LeadsMessage;
-    try {
-      message = readLeadsMessage(body);
-    } catch (error) {
-      if (!(error instanceof MalformedFields)) throw error;
+    const message = readable(() => readLeadsMessage(body));
+    if (message === undefined) {
       answer(Buffer.alloc(0));
       return;
     }
@@ -462,15 +459,11 @@ export class Leads implements KnowsLeads {
         encodeNote(this.#standings, this.#digest(), isLast, told),
       );
       if (typeof reply === 'string') return !this.#isInReach(peer);
-      let answer: LeadsMessage;
-      try {
-        answer = readLeadsMessage(reply);
-      } catch (error) {
-        if (!(error instanceof MalformedFields)) throw error;
-        world.log.error({ peer: peer.id, reason: error.message }, 'a node answered badly to who leads');
+      const answer = readable(() => readLeadsMessage(reply));
+      if (answer?.kind !== 'note') {
+        world.log.error({ peer: peer.id }, 'a node answered badly to who leads');
         return false;
       }
-      if (answer.kind !== 'note') return false;
       this.#take(answer.standings);
       // It has noted what is known by now to be old.
       if (news !== this.#news) return true;

@@ -15,6 +15,7 @@ import { type Durability, REFUSED, STORED } from '../../replica/replica.js';
 import { NO_ROOM, whenKnown } from '../../replica/when-known.js';
 import type { NodeId } from '../../ring/ring.js';
 import { highestCounter } from '../../version/encoded.js';
+import { readable } from '../../wire/byte-fields.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import type { Coordination } from '../coordination.js';
@@ -23,7 +24,7 @@ import { GROUP_ROWS_MAX } from '../limits.js';
 import { beforeWriting, isNothingDone } from '../outcome.js';
 import { isReachable, type Target } from '../target.js';
 import { letGoAt } from './let-go.js';
-import { encodeQuestion, failureIn, readable } from './message.js';
+import { encodeQuestion, failureIn } from './message.js';
 import type { ChangedKey } from './taken.js';
 import { writeAll } from './write-all.js';
 

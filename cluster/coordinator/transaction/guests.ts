@@ -2,11 +2,11 @@
 import type { Failure } from '../../failure.js';
 import type { Timer } from '../../ports/timers.js';
 import type { NodeId } from '../../ring/ring.js';
+import { readable } from '../../wire/byte-fields.js';
 import type { AnswerQuery } from '../../wire/queries.js';
 import type { Coordination } from '../coordination.js';
 import type { Keys, RunWithin } from '../keys.js';
 import { DECLINED_MS, GUESTS_LEAVE_MS, GUESTS_WAIT_MS_MAX, SENT_KEPT_MS } from './limits.js';
-import { readable } from './message.js';
 import { decodeSent, encodeSentAnswers, type SentQuestion } from './sent-message.js';
 import type { WantedKey } from './taken.js';
 

@@ -38,7 +38,7 @@ import { ACTOR_BYTES, type ActorId } from '../../version/actor.js';
 import { objectFault } from '../../version/codec.js';
 import { decodeSeen, encodeSeen } from '../../version/collection.js';
 import { objectAlone } from '../../version/encoded.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../../wire/byte-fields.js';
+import { FieldReader, FieldWriter, MalformedFields, readEach } from '../../wire/byte-fields.js';
 import { DURABILITY_MAX } from '../../wire/limits.js';
 import { decodeStamp, encodeStamp, STAMP_BYTES, type Stamp } from '../asking/forward-stamp.js';
 import { decodeReply, encodeReply } from '../asking/forwarded.js';
@@ -228,16 +228,6 @@ export function decodeChanged(answer: Buffer, partitionCount: number): ChangedKe
   return changed;
 }
 
-/** The result of `read`. Undefined: the bytes were malformed. */
-export function readable<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof MalformedFields) return undefined;
-    throw error;
-  }
-}
-
 function writeChanged(writer: FieldWriter, changed: readonly ChangedKey[], partitionCount: number): void {
   writer.u32(changed.length);
   for (const { address, object } of changed) {
@@ -264,13 +254,6 @@ export function readAddress(reader: FieldReader, partitionCount: number): Addres
   const [db, slot] = [reader.u8(), reader.u16() as Slot];
   if (slot >= SLOT_COUNT) throw new MalformedFields(`slot ${slot} does not exist`);
   return new Address(partitionOf(slot, partitionCount), db, reader.text());
-}
-
-/** Reads a count, and then that many items. A count that is too high ends with the bytes. */
-export function readEach<T>(reader: FieldReader, read: () => T): T[] {
-  const items: T[] = [];
-  for (let left = reader.u32(); left > 0; left--) items.push(read());
-  return items;
 }
 
 export function checked<T extends Buffer | undefined>(object: T): T {

@@ -10,9 +10,8 @@
  *                  if it is too long for a frame: where it is (`../collections/long-answers.ts`)
  * ```
  */
-import { FieldReader, FieldWriter, MalformedFields } from '../../wire/byte-fields.js';
+import { FieldReader, FieldWriter, MalformedFields, readEach } from '../../wire/byte-fields.js';
 import { decodeStamp, encodeStamp, STAMP_BYTES, type Stamp } from '../asking/forward-stamp.js';
-import { readEach } from './message.js';
 
 export interface SentQuestion {
   readonly stamp: Stamp;

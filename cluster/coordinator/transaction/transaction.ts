@@ -20,6 +20,7 @@ import type { CallFault } from '../../background/peer-calls.js';
 import type { Failure } from '../../failure.js';
 import type { NodeId } from '../../ring/ring.js';
 import { highestCounter } from '../../version/encoded.js';
+import { readable } from '../../wire/byte-fields.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import { changedRows } from '../collections/element-rows.js';
@@ -42,7 +43,7 @@ import {
   TAKE_MS_MAX,
   WORK_MS_MAX,
 } from './limits.js';
-import { decodeTaken, encodeQuestion, failureIn, readable, type TransactionQuestion } from './message.js';
+import { decodeTaken, encodeQuestion, failureIn, type TransactionQuestion } from './message.js';
 import { byLead, heldOf, type Part } from './parts.js';
 import { refusalOf } from './refusals.js';
 import { type ChangedKey, GIVEN_AWAY, LEAD_GONE, type Taken, type WantedKey } from './taken.js';

@@ -12,9 +12,8 @@
 import type { Guest } from '../../../cluster/coordinator/transaction/guests.js';
 import type { Portable } from '../../../cluster/coordinator/transaction/joint-operation.js';
 import { SENT_BYTES_MAX } from '../../../cluster/coordinator/transaction/limits.js';
-import { readable, readEach } from '../../../cluster/coordinator/transaction/message.js';
 import { TOPIC_KINDS } from '../../../cluster/messages/topics.js';
-import { FieldReader, FieldWriter } from '../../../cluster/wire/byte-fields.js';
+import { FieldReader, FieldWriter, readable, readEach } from '../../../cluster/wire/byte-fields.js';
 import type { ClientConnection } from '../../net/connection.js';
 import type { Outgoing } from '../../net/transaction.js';
 import { scriptHeading } from '../../scripting/headings.js';
