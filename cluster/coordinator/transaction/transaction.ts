@@ -201,12 +201,8 @@ export class Transaction {
     const isLed = await this.#areKeysHeld();
     const leads = this.#parts.map(({ lead }) => lead);
     const shared = writing.length < 2 || isLong ? undefined : sharedReplicas(this.#node, changed, leads);
-    const refused =
-      this.#silentMs > COMMIT_MS_MAX
-        ? TOO_SLOW
-        : isLed
-          ? refusalOf(this.#node, changed, shared !== undefined)
-          : LEAD_GONE;
+    const lost = this.#silentMs > COMMIT_MS_MAX ? TOO_SLOW : LEAD_GONE;
+    const refused = isLed && lost !== TOO_SLOW ? refusalOf(this.#node, changed, shared !== undefined) : lost;
     if (refused !== undefined) {
       this.letGo();
       return refused;
@@ -291,9 +287,10 @@ export class Transaction {
 
   /** Writes what nobody sees before the commit. */
   async #writeAhead(): Promise<Failure | undefined> {
-    for (const [lead, { address, reads }] of this.#parts.flatMap(({ lead, wanted }) =>
-      wanted.map((each) => [lead, each] as const),
-    )) {
+    const all = this.#parts.flatMap(({ lead, wanted }) =>
+      wanted.map(({ address, reads }) => ({ lead, address, reads })),
+    );
+    for (const { lead, address, reads } of all) {
       const viewed = this.#keys.get(address);
       // Who only overwrites a key does not know whether other replicas hold something there.
       const made = reads && viewed !== undefined ? newCollectionIn(this.#node, viewed, lead) : undefined;
