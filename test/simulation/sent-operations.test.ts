@@ -114,3 +114,19 @@ test.serial(
     t.is(await story.run(client, 'scard', long), ':1099');
   },
 );
+
+test.serial('a transaction that asks for rows goes on while another one beside it waits for a key', async (t) => {
+  t.timeout(BUSY_MS);
+  const { story, key, long, lead, client, ended } = await begin();
+  const holding = story.transact(lead, [key], () => story.later(5 * SECOND_MS));
+  await story.pass(100);
+  const asked = story.transact(client, [long], async (within) =>
+    runCommand(within, ['srem', long, '7'], () => undefined),
+  );
+  const addsUnnamed = (within: Keys, end: () => void): void => {
+    add(within, key, 1);
+    end();
+  };
+  client.node?.openSession().transact([], addsUnnamed, () => undefined, true);
+  t.deepEqual([await ended(asked), holding.answer], ['done', undefined]);
+});

@@ -99,7 +99,10 @@ async function settle(
   const { at, undo, missing } = runs[first];
   undo();
   const one = open[at];
-  one.keys = [...one.keys, ...untaken[first]];
+  // A key that could not be taken may be that of a later one, which would be in the way again and again.
+  for (const [place, { at: its }] of runs.entries()) {
+    if (place === first || (place > first && !areTaken)) open[its].keys = [...open[its].keys, ...untaken[place]];
+  }
   if (++one.lacks >= TRANSACTION_RUNS_MAX || !areTaken) return { at, goesOn: false };
   // A run ends at the first collection that is closed. Who has met one is not to run again for each of a hundred.
   one.unopened = await keys.lendNow(one.lacks > 1 ? one.keys.map(({ address }) => address) : missing);
