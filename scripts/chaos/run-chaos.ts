@@ -96,19 +96,16 @@ async function run(
     await Promise.all([workload.stop(), ordered?.stop(), twins?.stop()]);
     await healed();
     healedInMs = nowMs() - faultsOverMs;
-    if (twins !== undefined) {
-      violations.push(...(await twins.violations()));
-      print(`${twins.compared} replies were compared with those of Redis`);
-    }
   } catch (error) {
     if (!(error instanceof DeadlineError)) throw error;
     violations.push(error.message);
     await workload.stop();
   } finally {
     clearInterval(progress);
-    await Promise.all([ordered?.stop(), twins?.stop()]);
-    twins?.close();
+    await ordered?.stop();
+    violations.push(...((await twins?.end()) ?? []));
   }
+  if (twins !== undefined) print(`${twins.compared} replies were compared with those of Redis`);
   await pause(FLEETING_MS);
   print(`reading ${keys().length} keys through every node`);
   const final = await finalValues(

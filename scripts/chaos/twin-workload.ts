@@ -34,8 +34,9 @@ return replies`;
 interface TwinKey {
   readonly type: TwinType;
   readonly size: number;
-  /** Undefined: it has to be filled. */
-  name: string | undefined;
+  name: string;
+  /** False: another key has to take its place. */
+  isKnown: boolean;
 }
 
 /** Rejects with the first error. */
@@ -75,7 +76,7 @@ export class TwinWorkload {
     this.#twin = new Redis(server.port);
   }
 
-  /** The clients begin at once. `close` has to follow. */
+  /** The clients begin at once. `end` has to follow. */
   static async start(
     fleet: Fleet,
     tally: Tally,
@@ -96,22 +97,25 @@ export class TwinWorkload {
     await this.#lanes;
   }
 
-  /** For a cluster that has healed. */
-  async violations(): Promise<string[]> {
-    const [client] = this.#fleet.clients.connected();
-    for (const key of this.#keys) {
-      if (key.name !== undefined) await this.#compare(client, inPipeline, [key.type.all(key.name)], [key]);
+  /** Compares all that is left, and stops the `redis-server`. Gives what has differed. */
+  async end(): Promise<string[]> {
+    try {
+      await this.stop();
+      const [client] = this.#fleet.clients.connected();
+      for (const key of client === undefined ? [] : this.#keys) {
+        if (key.isKnown) await this.#compare(client, inPipeline, [key.type.all(key.name)], [key]);
+      }
+    } finally {
+      this.#twin.disconnect();
+      this.#server.kill();
     }
     return this.compared === 0 ? ['no reply was compared with that of Redis'] : this.#differences;
   }
 
-  close(): void {
-    this.#twin.disconnect();
-    this.#server.kill();
-  }
-
   async #lane(sizes: readonly number[], prng: Prng): Promise<void> {
-    const pairs = TWIN_TYPES.map((type) => sizes.map((size): TwinKey => ({ type, size, name: undefined })));
+    const pairs = TWIN_TYPES.map((type) =>
+      sizes.map((size): TwinKey => ({ type, size, name: 'twin', isKnown: false })),
+    );
     this.#keys.push(...pairs.flat());
     while (!this.#isOver) {
       await pause(prng.below(THINK_MS_MAX));
@@ -121,7 +125,7 @@ export class TwinWorkload {
       // Then a plain `SADD` or `RPUSH` may be taken by nodes that do not know its key.
       const areManyAway = this.#fleet.targets.filter(({ suffering }) => suffering !== undefined).length > 1;
       const used = [prng.pick(pairs), prng.pick(pairs)];
-      const empty = used.flat().find(({ name }) => name === undefined);
+      const empty = used.flat().find(({ isKnown }) => !isKnown);
       if (empty !== undefined) {
         if (!areManyAway) await this.#fill(client, empty);
         continue;
@@ -129,9 +133,9 @@ export class TwinWorkload {
       const commands = Array.from({ length: prng.between(1, COMMANDS_MAX) }, () => {
         const pair = prng.pick(used);
         const [key, other] = prng.chance(0.5) ? pair : pair.toReversed();
-        return drawCommand(key.type, `${key.name}`, `${other.name}`, key.size, prng);
+        return drawCommand(key.type, key.name, other.name, key.size, prng);
       });
-      const named = used.flat().filter(({ name = '' }) => commands.some((words) => words.includes(name)));
+      const named = used.flat().filter(({ name }) => commands.some((words) => words.includes(name)));
       await this.#compare(
         client,
         prng.pick([inTransaction, inScript, ...(areManyAway ? [] : [inPipeline])]),
@@ -142,8 +146,11 @@ export class TwinWorkload {
   }
 
   async #fill(client: Redis, key: TwinKey): Promise<void> {
+    // Else healing would take longer and longer.
+    await client.del(key.name).catch((error: Error) => this.#tally.failed(error.message));
     key.name = `twin:${this.#keyCount++}`;
-    for (let from = 0; from < key.size && key.name !== undefined; from += FILLED_AT_ONCE) {
+    key.isKnown = true;
+    for (let from = 0; from < key.size && key.isKnown; from += FILLED_AT_ONCE) {
       const elements = Array.from({ length: Math.min(FILLED_AT_ONCE, key.size - from) }, (_, at) => from + at);
       await this.#compare(client, inPipeline, key.type.fill(key.name, elements), [key]);
     }
@@ -167,6 +174,6 @@ export class TwinWorkload {
       // Other commands of a pipeline may have run.
       if (saysNothingWritten(message) && (way !== inPipeline || commands.length === 1)) return;
     }
-    for (const key of keys) key.name = undefined;
+    for (const key of keys) key.isKnown = false;
   }
 }
