@@ -17,8 +17,7 @@ test.serial('the copy is exact though slots move and masters are replaced, witho
   await source.moveSlots(TAGS.slice(3, 9), first);
   await untilEqual(program);
 
-  await heir.client.call('CLUSTER', 'FAILOVER');
-  await source.untilMaster(heir);
+  await source.failOver(heir);
   await untilEqual(program);
   await source.replace(second, otherHeir);
   await untilEqual(program);

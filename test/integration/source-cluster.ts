@@ -12,6 +12,7 @@ const OPTIONS = [
   ...['--cluster-enabled', 'yes', '--repl-diskless-sync-delay', '0', '--repl-backlog-size', '100mb'],
   ...['--cluster-allow-replica-migration', 'no', '--repl-ping-replica-period', '3600'],
 ];
+const FAILOVER_AGAIN_MS = 10_000;
 const REDIRECTION = /^(MOVED|ASK) \d+ .*:(\d+)$/;
 
 interface SourceNode {
@@ -54,8 +55,30 @@ export class SourceCluster {
       async () => (await node.client.call('CLUSTER', 'REPLICATE', master.id)) === 'OK' || 'refused',
     );
     await this.#untilSaid(node, ['INFO', 'replication'], /master_link_status:up/);
-    await this.#untilSaid(master, ['CLUSTER', 'NODES'], new RegExp(`${node.id} \\S+ slave`));
+    // A master votes only for a node that it knows to be a replica.
+    for (const voter of this.masters)
+      await this.#untilSaid(voter, ['CLUSTER', 'NODES'], new RegExp(`${node.id} \\S+ slave`));
     return node;
+  }
+
+  /** Redis gives up a failover that has not ended after five seconds. So it is asked for again. */
+  async failOver(heir: SourceNode): Promise<void> {
+    // A master does not vote for a replica that knows an older epoch of its slots. The next election would be a minute later.
+    await waitUntil('all know the same epochs', READY_MS, async () => {
+      const views = await Promise.all(
+        this.#nodes.map(async ({ client }) => epochsIn(String(await client.call('CLUSTER', 'NODES')))),
+      );
+      return new Set(views).size === 1 || views.join(' and ');
+    });
+    let askedMs = Number.NEGATIVE_INFINITY;
+    await waitUntil('the replica has taken over', READY_MS, async () => {
+      const role = String(await heir.client.call('ROLE'));
+      if (role.startsWith('master')) return true;
+      if (performance.now() - askedMs < FAILOVER_AGAIN_MS) return role;
+      askedMs = performance.now();
+      return String(await heir.client.call('CLUSTER', 'FAILOVER'));
+    });
+    await this.#untilMaster(heir);
   }
 
   /** Kills a master whose replica has all. */
@@ -66,10 +89,10 @@ export class SourceCluster {
     await master.redis.stop();
     this.#nodes = this.#nodes.filter((node) => node !== master);
     await heir.client.call('CLUSTER', 'FAILOVER', 'TAKEOVER');
-    await this.untilMaster(heir);
+    await this.#untilMaster(heir);
   }
 
-  async untilMaster(heir: SourceNode): Promise<void> {
+  async #untilMaster(heir: SourceNode): Promise<void> {
     await this.#untilSaid(heir, ['ROLE'], /^master/);
     await this.#untilAgreed();
     const roles = await Promise.all(this.#nodes.map(({ client }) => client.call('ROLE')));
@@ -178,4 +201,16 @@ export class SourceCluster {
       return wanted.test(reply) || reply;
     });
   }
+}
+
+/** The masters in a reply to `CLUSTER NODES`, each with its epoch. */
+function epochsIn(nodes: string): string {
+  const masters = nodes
+    .split('\n')
+    .map((line) => line.split(' '))
+    .filter(([, , flags]) => flags?.includes('master'));
+  return masters
+    .map((fields) => `${fields[0]} ${fields[6]}`)
+    .sort()
+    .join();
 }
