@@ -13,14 +13,14 @@ import type { Fleet } from './fleet.js';
 import { drawCommand, TWIN_TYPES, type TwinType, type Words } from './twin-commands.js';
 import type { Tally } from './workload.js';
 
-/** A lane has two keys of each type. These are one row, or have a row for each element, or are read in parts. */
+/** A lane has two keys of each type. These are one row, or have a row for each element. With much longer ones replicas take minutes to compare. */
 const SIZES_OF_LANES = [
   [5, 5],
   [5, 5],
   [5, 500],
   [5, 600],
   [600, 600],
-  [5, 11_000],
+  [5, 2_000],
 ];
 const FILLED_AT_ONCE = 500;
 const COMMANDS_MAX = 5;
