@@ -130,3 +130,22 @@ test.serial('a transaction that asks for rows goes on while another one beside i
   client.node?.openSession().transact([], addsUnnamed, () => undefined, true);
   t.deepEqual([await ended(asked), holding.answer], ['done', undefined]);
 });
+
+test.serial('an operation gets the rows of a key that it does not name, and that another one has taken', async (t) => {
+  t.timeout(BUSY_MS);
+  const { story, long, client, ended } = await begin();
+  story.transact(client, [long], () => Promise.resolve());
+  const oneAfterTheOther = (within: Keys, end: () => void): void => {
+    runCommand(within, ['srem', long, '7'], (_failure, removed) => {
+      if (removed === ':1') runCommand(within, ['srem', long, '8'], () => undefined);
+    });
+    end();
+  };
+  const asked: { answer?: string } = {};
+  const done = (failure: { code: string } | undefined): void => {
+    asked.answer = failure?.code ?? 'done';
+  };
+  client.node?.openSession().transact([], oneAfterTheOther, done, true);
+  t.is(await ended(asked), 'done');
+  t.is(await story.run(client, 'scard', long), ':1098');
+});

@@ -105,7 +105,8 @@ async function settle(
   }
   if (++one.lacks >= TRANSACTION_RUNS_MAX || !areTaken) return { at, goesOn: false };
   // A run ends at the first collection that is closed. Who has met one is not to run again for each of a hundred.
-  one.unopened = await keys.lendNow(one.lacks > 1 ? one.keys.map(({ address }) => address) : missing);
+  const others = one.lacks > 1 ? one.keys.map(({ address }) => address) : [];
+  one.unopened = await keys.lendNow([...missing, ...others]);
   return { at, goesOn: one.unopened === undefined };
 }
 
