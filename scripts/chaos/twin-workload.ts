@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Redis } from 'ioredis';
 import type { Prng } from '../../test/simulation/prng.js';
+import { endWith } from '../processes/end-with.js';
 import { freePorts } from '../processes/ports.js';
 import { RedisServer } from '../processes/redis-server.js';
 import { pause } from '../processes/wait.js';
@@ -86,6 +87,7 @@ export class TwinWorkload {
   ): Promise<TwinWorkload> {
     const [port] = await freePorts(1);
     const server = RedisServer.launch(port, folder);
+    endWith(() => server.kill());
     await server.ready(READY_MS);
     const workload = new TwinWorkload(fleet, tally, nowMs, server);
     workload.#lanes = Promise.all(SIZES_OF_LANES.map((sizes) => workload.#lane(sizes, prng.fork())));
