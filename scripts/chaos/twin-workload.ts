@@ -14,7 +14,7 @@ import type { Fleet } from './fleet.js';
 import { drawCommand, TWIN_TYPES, type TwinType, type Words } from './twin-commands.js';
 import type { Tally } from './workload.js';
 
-/** A lane has two keys of each type. These are one row, or have a row for each element. With much longer ones replicas take minutes to compare. */
+/** A lane has two keys of each type. These are one row, or have a row for each element. */
 const SIZES_OF_LANES = [
   [5, 5],
   [5, 5],
