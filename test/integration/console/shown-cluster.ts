@@ -32,7 +32,8 @@ export async function tabOf(t: ExecutionContext, browser: Browser, width = 1280)
   page.on('pageerror', (error) => t.fail(String(error.stack)));
   page.on('dialog', () => t.fail('a dialog was opened'));
   page.on('console', (message) => /Content.Security.Policy|Trusted/.test(message.text()) && t.fail(message.text()));
-  page.on('request', (request) => t.is(new URL(request.url()).hostname, '127.0.0.1'));
+  // The page asks each second, also after the test has ended. An assertion that passes then would fail it.
+  page.on('request', (request) => new URL(request.url()).hostname === '127.0.0.1' || t.fail(request.url()));
   t.teardown(() => page.close());
   return page;
 }
