@@ -142,7 +142,10 @@ export class SmallCluster {
       if (!life.alive) end(undefined);
       else if (!isOver) this.scheduler.after(LOOK_US, undefined, look);
     };
-    send(node.openSession(), end);
+    const arrive = (): void => send(node.openSession(), end);
+    // A process that stands still reads no requests. One that did would not notice how long it has stood still.
+    if (life.frozenUntilUs > this.scheduler.nowUs) this.scheduler.after(0, life, arrive);
+    else arrive();
     look();
     return true;
   }
