@@ -344,6 +344,10 @@ export class Peer implements ConnectionOwner, WatchedLink {
     this.reachableCallbacks.push(callback);
   }
 
+  get isOnTrial(): boolean {
+    return this.reachability.onTrial;
+  }
+
   /** Calls `callback` when a link stands that does not count yet. Requests can be sent on it. */
   onTrial(callback: () => void): void {
     this.trialCallbacks.push(callback);

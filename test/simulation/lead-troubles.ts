@@ -45,6 +45,17 @@ export const TROUBLES: Readonly<Record<string, Trouble>> = {
       await story.pass(3 * SECOND_MS);
     },
   },
+  'while a node takes partitions over from one that has stood still, and is in again before links to it count': {
+    seed: 3,
+    nodes: 3,
+    mayFail: true,
+    async happens(story) {
+      story.join();
+      await story.pass(0.6 * SECOND_MS);
+      story.node(3).freeze(1.2 * SECOND_MS * 1_000);
+      await story.pass(2.5 * SECOND_MS);
+    },
+  },
   'while two nodes join at once': {
     nodes: 3,
     async happens(story) {

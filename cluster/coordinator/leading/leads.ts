@@ -91,8 +91,6 @@ export class Leads implements KnowsLeads {
   readonly #told = new Map<NodeId, number>();
   /** Up to which news this node has written the rest of the transactions that it knows. */
   #writtenAt = 0;
-  /** Those whose last link has not counted yet. */
-  readonly #onTrial = new WeakSet<Peer>();
   readonly #lostLinks: LostLinks;
   #waiting: QueuedChange[] = [];
   #telling: Promise<void> | undefined;
@@ -126,7 +124,6 @@ export class Leads implements KnowsLeads {
     this.#comeIn();
     others.onAdded((peer) => {
       peer.onReachableChange((reachable) => {
-        this.#onTrial.delete(peer);
         if (reachable) this.linked(peer);
         else {
           this.#told.delete(peer.id);
@@ -134,10 +131,7 @@ export class Leads implements KnowsLeads {
         }
       });
       // It may take itself for the lead as long as its own links last: whoever is out hears of it on the first one that stands.
-      peer.onTrial(() => {
-        this.#onTrial.add(peer);
-        void this.#tell(peer);
-      });
+      peer.onTrial(() => void this.#tell(peer));
     });
   }
 
@@ -318,9 +312,9 @@ export class Leads implements KnowsLeads {
     this.#wholeAt = this.#stamp;
   }
 
-  /** Directly, or through somebody else. Who is in and has had no link yet counts too: it may lead in this node's place. */
+  /** Directly, or through somebody else. Who is in and has no link that counts yet is so too: it may lead in this node's place. */
   #isInReach(peer: Peer): boolean {
-    const isAwaited = peer.version() === undefined && this.#standings.isIn(peer.id);
+    const isAwaited = (peer.version() === undefined || peer.isOnTrial) && this.#standings.isIn(peer.id);
     return peer.reachable() || this.via(peer.id) !== undefined || isAwaited;
   }
 
@@ -383,7 +377,7 @@ export class Leads implements KnowsLeads {
     // It may have come in while its link was on trial. Nobody else tells it that it is out again.
     for (const id of changed) {
       const peer = this.#around.others.get(id);
-      if (peer !== undefined && this.#onTrial.has(peer) && this.isOut(id)) void this.#tell(peer);
+      if (peer?.isOnTrial === true && this.isOut(id)) void this.#tell(peer);
     }
     if (!this.#standings.isIn(this.#around.self) && this.#timer !== undefined) {
       this.#ledByOthers();
