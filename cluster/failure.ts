@@ -33,5 +33,7 @@ export type Failure =
   | { readonly code: 'Refused'; readonly reason: string }
   /** The present value does not allow the change. The reason is Redis's text, without its code. Nothing was written. */
   | { readonly code: 'NotApplicable'; readonly reason: string }
+  /** A strict key has no majority, or is not strict yet. Nothing was written. */
+  | { readonly code: 'Unavailable'; readonly reason: string }
   /** A bounded queue of this node is full. Nothing was written. */
   | { readonly code: 'Overloaded'; readonly reason: string };

@@ -83,10 +83,11 @@ import { ScanAnswers } from './scan/scan-answers.js';
 import { KeyWindows } from './scan/windows.js';
 import { ScriptBook } from './script-book.js';
 import { ConfiguredTexts } from './shared-texts/configured-texts.js';
-import { FOLLOWING, LIBRARIES, SharedTexts, USERS } from './shared-texts/shared-texts.js';
+import { FOLLOWING, LIBRARIES, SharedTexts, STRICT_RULES, USERS } from './shared-texts/shared-texts.js';
 import type { HeldBackStore } from './storage/held-back-store.js';
 import type { Identity } from './storage/identity.js';
 import { sharedSync, syncStore } from './storage/sync-store.js';
+import { Strict } from './strict/strict.js';
 import { Tracking } from './tracking/tracking.js';
 import type { TransferProgress } from './transfer/progress.js';
 import { Transfer } from './transfer/transfer.js';
@@ -159,6 +160,7 @@ export class ClusterNode {
   readonly configuredUsers: ConfiguredTexts;
   /** Which server of another kind the cluster copies, and how far it is. */
   readonly following: SharedTexts;
+  readonly strict: Strict;
   /** Which of them are this node's where a client asks every node. */
   readonly leadership: Leadership;
   /** What other nodes can ask this one. */
@@ -305,7 +307,7 @@ export class ClusterNode {
       governor: this.#governor,
     };
     this.hints = new Hints(handoff, { bytesMax: options.hintBytesMax, windowMs: options.hintWindowMs });
-    this.#coordination = {
+    const parts: Omit<Coordination, 'strict'> = {
       world,
       replica: this.replica,
       identity,
@@ -346,6 +348,27 @@ export class ClusterNode {
       putLatency: this.#governor.watching(world.latencies.recorder('coordinator put')),
       isMember: (actor) => this.#isMember(actor),
     };
+    const strictRules = new SharedTexts(STRICT_RULES, shared, kept.strictRules);
+    this.strict = new Strict(
+      {
+        node: {
+          ...parts,
+          self: membership.self.id,
+          peers: this.peers,
+          databases,
+          forest,
+          governor: this.#governor,
+          membership,
+        },
+        store,
+        texts: strictRules,
+        evicts: () => this.evictor.policy !== 'noeviction',
+        hasNoHints: () => this.hints.loaded && this.hints.count === 0,
+        compare: (peer) => this.antiEntropy.compareAll(peer),
+      },
+      kept.strict,
+    );
+    this.#coordination = { ...parts, strict: this.strict };
     this.guests = new Guests(this.#coordination, () => this.openSession());
     this.gaps = new GapFilling(this.#coordination, this.#governor, world.latencies.recorder('coordinator copy'));
     const { tombstoneGraceMs, clockDriftMaxMs } = options;
@@ -396,7 +419,7 @@ export class ClusterNode {
     );
     const { retireAfterMs } = options;
     this.transfer = isElastic(membership)
-      ? new Transfer({ ...handoff, world, forest, membership }, this.hints, {
+      ? new Transfer({ ...handoff, world, forest, membership, votesOn: this.strict.votesOn }, this.hints, {
           retireAfterMs,
           graceMs: tombstoneGraceMs,
           takesOver: (partition) => forgotten.note(partition),
@@ -420,6 +443,7 @@ export class ClusterNode {
       this.settling,
       this.antiEntropy,
       this.leadership,
+      this.strict,
       // Without commands there are no collections, and rows of elements are rows like others.
       ...(options.openWith === undefined ? [] : [new ElementSweep(this.#coordination, this.#governor)]),
       new CatchUp({
@@ -470,6 +494,7 @@ export class ClusterNode {
         void this.libraries.hear(peer);
         void this.users.hear(peer);
         void this.following.hear(peer);
+        void strictRules.hear(peer);
       });
     });
     queries.on(QUERY_KIND.databases, databases.answer);
@@ -483,6 +508,8 @@ export class ClusterNode {
     queries.on(QUERY_KIND.libraries, this.libraries.answer);
     queries.on(QUERY_KIND.users, this.users.answer);
     queries.on(QUERY_KIND.following, this.following.answer);
+    queries.on(QUERY_KIND.strictRules, strictRules.answer);
+    queries.on(QUERY_KIND.strict, this.strict.answer);
     queries.on(QUERY_KIND.transaction, answerTransaction(this.#coordination));
     queries.on(QUERY_KIND.operations, this.guests.answer);
     queries.on(QUERY_KIND.collection, answerSummaries(this.#coordination));

@@ -19,6 +19,7 @@ import { recallCounters, startAfter } from './storage/counter-mark.js';
 import { HeldBackStore } from './storage/held-back-store.js';
 import { Identity } from './storage/identity.js';
 import { removeSavedTrees } from './storage/left-behind.js';
+import { loadStrictRows, type StrictRows } from './strict/disk.js';
 import { forgetReceived } from './transfer/transfer-rows.js';
 import { Upgrade } from './upgrade.js';
 import { LIFE_BYTES, makeActor } from './version/actor.js';
@@ -34,8 +35,8 @@ export interface Recalled {
   readonly keyspaces: Keyspaces;
   readonly forest: MerkleForest;
   readonly recovered: RecoveredRows;
-  readonly kept: { readonly databases: KeptDatabases } & Readonly<
-    Record<'libraries' | 'users' | 'configuredUsers' | 'following', TextState>
+  readonly kept: { readonly databases: KeptDatabases; readonly strict: StrictRows } & Readonly<
+    Record<'libraries' | 'users' | 'configuredUsers' | 'following' | 'strictRules', TextState>
   >;
   readonly upgrade: Upgrade;
   /** In place of the store, where rows may have to be set aside. */
@@ -69,7 +70,13 @@ export async function recall(machine: World, store: Store, options: NodeOptions)
   const forest = new MerkleForest(partitionCount, keyspaces);
   await removeSavedTrees(store);
   if (mayLack) await forgetReceived(store, world.log);
+  const [strict, strictRules] = await Promise.all([
+    loadStrictRows(store, world.log),
+    loadTexts(store, 'strict keyspaces'),
+  ]);
   const kept = {
+    strict,
+    strictRules,
     databases: await loadDatabases(store, world.log),
     libraries: await loadTexts(store, 'libraries'),
     users: await loadTexts(store, 'users'),

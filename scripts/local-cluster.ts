@@ -19,11 +19,12 @@ const NODES_MAX = 16;
 const PORT_MAX = 65_535;
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-const USAGE = `Usage: npm start -- [--nodes N] [--base-port P] [--dir D] [--durability buffer|log|fsync-one|fsync]
+const USAGE = `Usage: npm start -- [--nodes N] [--base-port P] [--dir D] [--durability buffer|log|fsync-one|fsync] [--strict yes|no]
   --nodes N        how many nodes (3)
   --base-port P    the first node's port for clients; the others follow. Consoles lie 1000 above, peer ports 10000 (7001)
   --dir D          folder for data, logs and the cluster's secret (./data)
-  --durability X   as the option of the same name of every node (log)`;
+  --durability X   as the option of the same name of every node (log)
+  --strict yes     all keys behave as on one Redis that loses nothing, and are refused without a majority (no)`;
 
 interface Wishes {
   readonly ports: readonly NodePorts[];
@@ -42,7 +43,7 @@ function readWishes(argv: readonly string[]): Wishes | string {
   if (!Number.isInteger(basePort) || basePort < 1 || basePort > basePortMax)
     return `--base-port: expected 1 to ${basePortMax}`;
   const ports = Array.from({ length: count }, (_, index) => portsFrom(basePort + index));
-  return { ports, folder: parsed.dir, nodeArgs: ['--durability', parsed.durability] };
+  return { ports, folder: parsed.dir, nodeArgs: ['--durability', parsed.durability, '--strict', parsed.strict] };
 }
 
 function portsFrom(port: number): NodePorts {
@@ -66,6 +67,7 @@ function parse(argv: readonly string[]) {
         'base-port': { type: 'string', default: '7001' },
         dir: { type: 'string', default: './data' },
         durability: { type: 'string', default: 'log' },
+        strict: { type: 'string', default: 'no' },
       },
     }).values;
   } catch (error) {

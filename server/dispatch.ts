@@ -7,6 +7,7 @@ import type { Denial } from './acl/permission.js';
 import type { Command, CommandTable } from './catalogue/command-table.js';
 import type { Call, Handler } from './commands/command.js';
 import { failureText, wrongArity } from './commands/errors.js';
+import { ranAsStep } from './commands/strict-step.js';
 import { READ_ONLY } from './follow/following.js';
 import type { KeySampler } from './insight/key-sampler.js';
 import type { ClientConnection, RequestHandler } from './net/connection.js';
@@ -197,7 +198,7 @@ export class Dispatcher implements RequestHandler {
     const { isShown } = command.row;
     if (server.monitors.isOn && isShown === 'first') server.monitors.feed(connection, command, args);
     if (server.events.areOn) this.#runWatched(connection, command, call);
-    else if (connection.tracker === undefined) command.row.run(call);
+    else if (connection.tracker === undefined) handle(command, call);
     else this.#runTracking(connection, connection.tracker, command, call);
     if (server.monitors.isOn && isShown === undefined) server.monitors.feed(connection, command, args);
   }
@@ -213,14 +214,14 @@ export class Dispatcher implements RequestHandler {
     }
     const watched = events.watched(connection, command);
     connection.session = watched;
-    if (connection.tracker === undefined) command.row.run(call);
+    if (connection.tracker === undefined) handle(command, call);
     else this.#runTracking(connection, connection.tracker, command, call);
     // Others than those that are watched may have begun a transaction.
     if (watched !== session) connection.session = session;
   }
 
   #runTracking(connection: ClientConnection, tracker: Tracker, command: RunnableCommand, call: Call): void {
-    this.#server.tracking.run(connection, tracker, command, call.args, () => command.row.run(call));
+    this.#server.tracking.run(connection, tracker, command, call.args, () => handle(command, call));
   }
 
   /** Keeps a command of a transaction until `EXEC`. */
@@ -288,6 +289,10 @@ export class Dispatcher implements RequestHandler {
     slot.complete();
     connection.context.share.note(this.#server.clock.monotonicUs());
   }
+}
+
+function handle(command: RunnableCommand, call: Call): void {
+  if (!call.server.node.strict.isOn || !ranAsStep(command, call)) command.row.run(call);
 }
 
 function refusesSubscriber({ resp, executing }: ClientConnection, { fullName }: Command): boolean {

@@ -20,6 +20,7 @@ import type { KnowsLeads } from './leading/knows-leads.js';
 import type { RunsTurns } from './leading/runs-turns.js';
 import type { GathersUnread } from './leading/writes-unread.js';
 import type { Routes } from './routes.js';
+import type { StrictKeys } from './strict-keys.js';
 import type { RunsOperations } from './transaction/joint-operation.js';
 import type { GivesKeys } from './transaction/taken.js';
 
@@ -66,6 +67,7 @@ export interface Coordination {
   readonly unread: GathersUnread;
   readonly takenKeys: GivesKeys;
   readonly transactions: RunsOperations;
+  readonly strict: StrictKeys;
   readonly writes: WritesUnderWay;
   readonly forwarding: Forwarding;
   /**

@@ -16,6 +16,7 @@ import { QuietLog } from '../wire/quiet-log.js';
 import { knowsLeads } from '../wire/versions.js';
 import { decodeStamp, STAMP_BYTES, sentAtUs } from './asking/forward-stamp.js';
 import {
+  bareReply,
   boundsFault,
   decodeRequest,
   decodeRequests,
@@ -37,6 +38,7 @@ import {
   PUT_STORED_WITH_MORE,
 } from './copies/put-status.js';
 import { type Asker, NOT_LEAD } from './leading/asked.js';
+import { IS_STRICT } from './strict-keys.js';
 
 /** Replies are copied when they are sent. */
 const REPLY_MEMORY = Buffer.allocUnsafeSlow(ANSWERS_MEMORY_BYTES);
@@ -197,6 +199,10 @@ export class InboundRequests implements PeerRequests {
       if (reply.failure === NOT_LEAD) from.decline(requestId);
       else from.replyForward(requestId, encodeReply(told, REPLY_MEMORY));
     };
+    if (node.strict.covers(request.address)) {
+      answer(bareReply(IS_STRICT));
+      return;
+    }
     if (request.kind === 'modify' ? isLead(node, request.address) : acceptsForwarded(node, request.address)) {
       node.counters.forwarded_here++;
       coordinate(node, request, answer, asker.notAfterUs, asker);

@@ -13,6 +13,7 @@ export function mayHaveWritten(failure: Failure): boolean {
     case 'ReadQuorumNotMet':
     case 'Refused':
     case 'NotApplicable':
+    case 'Unavailable':
     case 'Overloaded':
       return false;
   }
@@ -50,6 +51,7 @@ export function ofPart(failure: Failure): Failure {
     case 'ReadQuorumNotMet':
       return { code: 'OutcomeUnknown', reason: tooFewRead(failure) };
     case 'Refused':
+    case 'Unavailable':
     case 'Overloaded':
       return { code: 'OutcomeUnknown', reason: failure.reason };
     default:

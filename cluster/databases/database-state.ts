@@ -23,6 +23,7 @@ export interface DatabaseState {
   readonly order: DatabaseOrder;
 }
 
+const STAMPS = 2 ** 48;
 const DATABASES: readonly number[] = Array.from({ length: DB_COUNT }, (_, db) => db);
 
 /** The state of a cluster without any flush or swap. */
@@ -64,6 +65,11 @@ export function watermarkOf({ watermarks }: DatabaseState, db: number): number {
 /** The highest hybrid time in the state. */
 export function highestStamp({ watermarks, order }: DatabaseState): number {
   return Math.max(order.stamp, ...watermarks);
+}
+
+/** A number that differs where two states do, but for a rare chance. */
+export function stampOf({ watermarks, order }: DatabaseState): number {
+  return watermarks.reduce((sum, counter) => (sum + counter) % STAMPS, order.stamp % STAMPS);
 }
 
 function storedIn(stored: readonly number[], number: number): number {

@@ -31,7 +31,15 @@ import {
   TOO_FAR_AHEAD,
 } from './database-message.js';
 import { DATABASE_ROW } from './database-row.js';
-import { type DatabaseState, flushed, highestStamp, joinStates, swapped, watermarkOf } from './database-state.js';
+import {
+  type DatabaseState,
+  flushed,
+  highestStamp,
+  joinStates,
+  stampOf,
+  swapped,
+  watermarkOf,
+} from './database-state.js';
 import { AHEAD_MS, RETRY_MS } from './limits.js';
 
 export interface DatabasesParts {
@@ -55,6 +63,10 @@ export interface Unswept {
 type Told = DatabaseAnswer | 'unreachable' | 'refused';
 
 export class Databases {
+  /** Nodes that know the same have the same stamp. */
+  stamp = 0;
+  /** The same, if that is on the disk; else undefined. */
+  storedStamp: number | undefined;
   readonly #parts: DatabasesParts;
   readonly #row: KeptRow<KeptDatabases>;
   #state: DatabaseState;
@@ -270,6 +282,8 @@ export class Databases {
   /** The clock goes first, so that each new dot is above the watermark. */
   #apply(state: DatabaseState): void {
     const { hybridClock, replica } = this.#parts;
+    this.stamp = stampOf(state);
+    this.storedStamp = state === this.#stored ? this.stamp : undefined;
     hybridClock.observe(highestStamp(state));
     for (const [db, upTo] of state.watermarks.entries()) if (upTo > 0) replica.flushUpTo(db, upTo);
   }
@@ -286,6 +300,7 @@ export class Databases {
   #keptOnDisk(state: DatabaseState): void {
     const before = this.#stored;
     this.#stored = state;
+    if (state === this.#state) this.storedStamp = this.stamp;
     if (state.watermarks !== before.watermarks) this.#flushedHere();
   }
 

@@ -267,6 +267,7 @@ export class Evictor extends BackgroundLoop {
    * node, is newer and stays. When it was made is in its place for an expiry, by which the reaper goes.
    */
   evict({ address, record, bytes }: Victim): void {
+    if (this.#node.strict.covers(address)) return;
     if (newestKind(record) === LARGE) {
       this.#evictLarge(address, bytes);
       return;

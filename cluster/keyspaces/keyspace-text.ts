@@ -16,8 +16,8 @@ const LINE = /^("(?:[^"\\]|\\.)*") (.*)$/;
 export function keyspaceText(rows: readonly KeyspaceRow[]): string {
   return rows
     .map(
-      ({ prefix, n, r, w, sloppy, reconcile, durability }) =>
-        `${JSON.stringify(prefix)} n=${n} r=${r} w=${w} sloppy=${sloppy ? 'yes' : 'no'} reconcile=${reconcile} durability=${durability}`,
+      ({ prefix, n, r, w, sloppy, reconcile, durability, strict }) =>
+        `${JSON.stringify(prefix)} n=${n} r=${r} w=${w} sloppy=${sloppy ? 'yes' : 'no'} reconcile=${reconcile} durability=${durability}${strict ? ' strict=yes' : ''}`,
     )
     .sort()
     .join('\n');

@@ -12,6 +12,8 @@ export interface KeyspaceRow {
   /** What a write without a token does: it replaces what the coordinator has seen, or adds a sibling. */
   readonly reconcile: 'newest' | 'siblings';
   readonly durability: 'buffer' | 'log' | 'fsync-one' | 'fsync';
+  /** What this node's configuration asks for. Which keys are strict is [shared by all nodes](../strict/README.md). */
+  readonly strict?: boolean;
 }
 
 /** The configured keyspaces. A small cluster may have fewer replicas than N; the `Placement` says how many. */

@@ -29,7 +29,7 @@ import { joinTexts, latestStamp, newerIn, type TextState, type TextVersion, text
 
 /** What is shared. */
 export interface TextKind {
-  readonly name: 'libraries' | 'users' | 'following';
+  readonly name: 'libraries' | 'users' | 'following' | 'strict keyspaces';
   /** By which question nodes tell each other. */
   readonly question: number;
   /** The log does not tell of each change. */
@@ -40,6 +40,8 @@ export const LIBRARIES: TextKind = { name: 'libraries', question: QUERY_KIND.lib
 export const USERS: TextKind = { name: 'users', question: QUERY_KIND.users };
 /** Which server the cluster follows, and how far it is. */
 export const FOLLOWING: TextKind = { name: 'following', question: QUERY_KIND.following, changesOften: true };
+
+export const STRICT_RULES: TextKind = { name: 'strict keyspaces', question: QUERY_KIND.strictRules };
 
 export interface SharedTextsParts {
   readonly world: Pick<World, 'timers' | 'log'>;

@@ -7,7 +7,7 @@ import { decodePart, encodePart } from './text-message.js';
 import { NO_TEXTS, type TextState } from './text-state.js';
 
 /** The names of these rows. Append-only. */
-export type TextRowName = 'libraries' | 'users' | 'configured users' | 'following';
+export type TextRowName = 'libraries' | 'users' | 'configured users' | 'following' | 'strict keyspaces';
 
 /** For `KeptRow`. */
 export function textRow(name: TextRowName): RowFormat<TextState> {

@@ -49,6 +49,7 @@ export const STORAGE_KIND = {
   aside: 6,
   tree: 7,
   expiry: 8,
+  strict: 9,
 } as const;
 
 export type StorageKind = (typeof STORAGE_KIND)[keyof typeof STORAGE_KIND];

@@ -134,7 +134,7 @@ export class Retiring extends BackgroundLoop {
     const { membership, counters, world } = this.#node;
     const latestUs = world.clock.monotonicUs() - this.#retireAfterMs * 1000;
     const places = [...this.#ready.values()]
-      .filter(({ sinceUs }) => sinceUs <= latestUs)
+      .filter(({ place, sinceUs }) => sinceUs <= latestUs && this.#node.votesOn?.(place) !== true)
       .map(({ place }) => place)
       .slice(0, RETIRE_PLACES);
     if (places.length === 0) return;

@@ -11,6 +11,8 @@ export type TransferMembership = Membership &
 export interface TransferNode extends HandoffNode, Omit<ExchangeNode, 'peers'> {
   readonly world: ExchangeNode['world'];
   readonly membership: TransferMembership;
+  /** Whether this node is still a voter of the strict keys of a place. Absent: it never is. */
+  readonly votesOn?: (place: Place) => boolean;
 }
 
 /** Every partition, once for each N that keyspaces have. */

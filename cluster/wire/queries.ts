@@ -36,6 +36,8 @@ export const QUERY_KIND = {
   insight: 32,
   operations: 33,
   rows: 34,
+  strict: 35,
+  strictRules: 36,
 } as const;
 
 /**

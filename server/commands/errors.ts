@@ -36,6 +36,8 @@ export function failureText(failure: Failure): string {
       return `ERR ${failure.reason}; nothing was written`;
     case 'NotApplicable':
       return failure.reason.startsWith('WRONGTYPE') ? failure.reason : `ERR ${failure.reason}`;
+    case 'Unavailable':
+      return `CLUSTERDOWN ${failure.reason}; nothing was written`;
     case 'Overloaded':
       return `TRYAGAIN ${failure.reason}; nothing was written`;
   }

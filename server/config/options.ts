@@ -175,9 +175,15 @@ export const OPTION_ROWS = [
     'What a replica does before it acknowledges a write. `buffer`: keeps it in memory; `log`: writes it to a file; `fsync-one`: as `log`, and the coordinating node syncs its copy; `fsync`: syncs it.',
   ),
   row(
+    'strict',
+    yesNo,
+    false,
+    'Whether keys behave as on one server that loses nothing, and are refused without a majority of their N nodes. `r`, `w`, `sloppy` and `durability` then have no effect.',
+  ),
+  row(
     'keyspace',
     // Read word by word once the options that it falls back to are known.
-    bytes(65536, 'a prefix, then some of n=, r=, w=, sloppy=, reconcile=, durability='),
+    bytes(65536, 'a prefix, then some of n=, r=, w=, sloppy=, reconcile=, durability=, strict='),
     '',
     'Settings for all keys with a prefix: `keyspace cart: n=3 r=2 w=2 sloppy=yes reconcile=siblings durability=log`. What the line leaves out is as for all other keys.',
     { repeatable: true, fallbackSays: 'none' },

@@ -74,6 +74,11 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   node.transfer?.onGone(shutDown);
   if (isElastic(node.membership)) node.membership.onCopy(shutDown);
   opened = node;
+  settings.guardedBy(({ maxmemoryPolicy }, names) =>
+    names.includes('maxmemory-policy') && maxmemoryPolicy !== 'noeviction' && node.strict.isOn
+      ? 'strict keyspaces lose nothing, so it must be noeviction'
+      : undefined,
+  );
   settings.onChange((changed) => {
     log.keepFrom(changed.loglevel);
     node.replica.boundMemory(cacheBytes(changed.maxmemory));

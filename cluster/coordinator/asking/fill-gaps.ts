@@ -79,7 +79,7 @@ function fillGaps(node: Coordination, rows: readonly Gap[], counter: number, don
     for (const row of rows) {
       const { address, value, expiryMs } = row;
       const isGap = isPrimary(node, address) && replica.peek(address) === null && !takenKeys.isTaken(address);
-      if (!isGap) {
+      if (!isGap || node.strict.covers(address)) {
         others.push(row);
         continue;
       }

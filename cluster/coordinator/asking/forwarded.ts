@@ -93,6 +93,7 @@ const FAILURE_CODES = [
   'Overloaded',
   'Refused',
   'NotApplicable',
+  'Unavailable',
 ] as const satisfies readonly Failure['code'][];
 
 /** `before`: bytes that come first. */

@@ -34,12 +34,14 @@ import { ForwardOperation } from './forward.js';
 import type { ForwardedReply, GetOrPut } from './forwarded.js';
 import { LastWrites } from './last-writes.js';
 import { isOpen } from './road.js';
+import { StrictLine } from './strict-line.js';
 
 export class Session implements Keys {
   readonly #node: Coordination;
   readonly #changes: ClientChanges;
   readonly #order: ClientOrder<unknown>;
   readonly #lastWrites = new LastWrites();
+  #strictLine: StrictLine | undefined;
   /** Of plain puts. */
   readonly #policy: Policy = {
     reusesMemory: true,
@@ -94,6 +96,10 @@ export class Session implements Keys {
 
   /** Reads a key. `done` gets `state` back. It may be called during this call. */
   get<T>(address: Address, state: T, done: ReadDone<T>): void {
+    if (this.#isStrict(address)) {
+      this.#strict.get(address, state, done);
+      return;
+    }
     if (!this.#order.isEmpty && this.#getWaits(address, state, done)) return;
     const keyspace = this.#node.keyspaces.ofRow(address);
     const placement = this.#node.routes.placement(address.partition, keyspace.n);
@@ -125,10 +131,23 @@ export class Session implements Keys {
       const keyspace = keyspaces.ofRow(address);
       const placement = routes.placement(address.partition, keyspace.n);
       const reading = new GetUnderWay(this.#order, heldKey(address), index, done);
-      if (this.#order.isEmpty && together.takes(address, keyspace, placement, reading)) this.#order.readBegins(reading);
+      const isFree = this.#order.isEmpty && !this.#isStrict(address);
+      if (isFree && together.takes(address, keyspace, placement, reading)) this.#order.readBegins(reading);
       else this.get(address, index, done);
     }
     together.start();
+  }
+
+  #isStrict(address: Address): boolean {
+    const { strict } = this.#node;
+    return strict.isOn && strict.covers(address);
+  }
+
+  get #strict(): StrictLine {
+    this.#strictLine ??= new StrictLine(this.#node.strict, (wanted, run, done) =>
+      this.#transact(wanted, run, done, { mayNeedMore: true, isStrict: true }),
+    );
+    return this.#strictLine;
   }
 
   // V8 keeps the arguments of a function with closures on the heap, which costs too much for every request.
@@ -148,6 +167,10 @@ export class Session implements Keys {
   put<T>(address: Address, context: VersionVector | undefined, written: Written, state: T, done: WriteDone<T>): void {
     this.#lastWrites.note(address);
     const { takenKeys } = this.#node;
+    if (this.#isStrict(address)) {
+      this.#strict.put(address, context, written, state, done);
+      return;
+    }
     const mayWait = !this.#order.isEmpty || this.#order.hasReads || takenKeys.areSome;
     if (mayWait && this.#putWaits(address, context, written, state, done)) return;
     const keyspace = this.#node.keyspaces.ofRow(address);
@@ -212,7 +235,7 @@ export class Session implements Keys {
     const here: RowPut[] = [];
     for (const { address, context, written } of rows) {
       this.#lastWrites.note(address);
-      if (!isPrimary(this.#node, address)) continue;
+      if (!isPrimary(this.#node, address) || this.#isStrict(address)) continue;
       here.push({ address, context, written: [written] });
       ahead.expectRow(address);
     }
@@ -254,7 +277,8 @@ export class Session implements Keys {
   /** Read-modify-write, at the lead of the key. */
   modify<T>(address: Address, change: Change, state: T, done: ModifyDone<T>): void {
     this.#lastWrites.note(address);
-    this.#changes.modify(address, change, state, done);
+    if (this.#isStrict(address)) this.#strict.modify(address, change, state, done);
+    else this.#changes.modify(address, change, state, done);
   }
 
   elementsSeen(address: Address): VersionVector {
@@ -271,7 +295,8 @@ export class Session implements Keys {
 
   command(address: Address, request: CommandRequest, done: CommandDone, read?: LongRead): void {
     this.#lastWrites.note(address);
-    this.#changes.command(address, request, done, read);
+    if (this.#isStrict(address)) this.#strict.command(address, request, done);
+    else this.#changes.command(address, request, done, read);
   }
 
   /** The keys of a turn stand behind earlier operations of this session, and hold back its later ones. */
@@ -283,6 +308,17 @@ export class Session implements Keys {
     portable?: Portable,
   ): void {
     for (const { address } of wanted) this.#lastWrites.note(address);
+    const isStrict = wanted.some(({ address, isGuess }) => isGuess !== true && this.#isStrict(address));
+    if (isStrict) this.#strict.transact(wanted, run, done);
+    else this.#transact(wanted, run, done, { mayNeedMore, portable });
+  }
+
+  #transact(
+    wanted: readonly WantedKey[],
+    run: RunWithin,
+    done: (failure: Failure | undefined) => void,
+    { mayNeedMore, portable, isStrict }: Pick<JointOperation, 'mayNeedMore' | 'portable' | 'isStrict'>,
+  ): void {
     const keys = eachOnce(wanted);
     const held = heldKeys(keys, mayNeedMore);
     const order = this.#order;
@@ -290,6 +326,7 @@ export class Session implements Keys {
       client: this,
       mayNeedMore,
       portable,
+      isStrict,
       keys,
       run: (taken, isAlone) => {
         const view = taken && new View(this.#node, this, taken, isAlone);
@@ -313,7 +350,7 @@ export class Session implements Keys {
     };
     const begin = (after: PlaceInLine | undefined): void =>
       order.turnBegins(held, this.#node.transactions.run(operation, after));
-    const unknown = keys.filter(({ address }) => this.#mayWaitUnsent(address));
+    const unknown = isStrict ? [] : keys.filter(({ address }) => this.#mayWaitUnsent(address));
     const place = unknown.length > 0 ? undefined : order.placeAfter(held);
     if (place === undefined) {
       void order.holdAll(held).then(async () => {

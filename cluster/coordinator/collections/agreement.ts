@@ -70,7 +70,8 @@ export class Agreement {
    * exchanged, which can take seconds where a node has been away.
    */
   async ofAll(address: Address, own: Summary, mayExchange = true): Promise<Failure | 'changed' | undefined> {
-    if (this.holds(address)) return undefined;
+    // The lead of a strict key has compared it with the voters.
+    if (this.holds(address) || this.#node.strict.covers(address)) return undefined;
     const untilUs = this.#node.world.clock.monotonicUs() + AGREED_FOR_US;
     const failure = await this.#agree(address, own, mayExchange);
     if (failure !== undefined) return failure;

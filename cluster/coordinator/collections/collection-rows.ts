@@ -7,7 +7,7 @@ import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { VersionVector } from '../../version/object.js';
 import type { Coordination } from '../coordination.js';
-import type { Policy, RowPut } from '../copies/row-put.js';
+import type { Policy, RowPut, RowsToWrite } from '../copies/row-put.js';
 import { spread } from '../copies/spread.js';
 import { storeFailure } from './agreed.js';
 import { END_SHARE, MANY_TIMES_SMALL } from './limits.js';
@@ -28,14 +28,6 @@ export interface RowsToRead {
   /** As in `Elements`. */
   extent(flushedUpTo: number): Extent | undefined;
   clock(): VersionVector;
-}
-
-/** For the rows of a new collection. Nothing rejects. */
-export interface RowsToWrite {
-  /** All writes of the rows that are under the key, also of those that a deleted collection has left. */
-  seen(): Promise<VersionVector | Failure>;
-  /** `rows` are made. */
-  put(rows: readonly RowPut[], loose: Policy['loose']): Promise<Failure | undefined>;
 }
 
 export class OwnRows implements RowsToRead, RowsToWrite {

@@ -24,6 +24,7 @@ import { GetOperation } from '../copies/get.js';
 import type { RowPut } from '../copies/row-put.js';
 import { spread } from '../copies/spread.js';
 import { AskedCommands } from '../leading/asked.js';
+import { tidiedValue } from '../transaction/one-value.js';
 import { DELETED, hiddenBy } from './element-rows.js';
 import {
   AHEAD_MS_MAX,
@@ -166,16 +167,19 @@ export class ElementSweep extends BackgroundLoop {
   }
 
   /** Runs no command, and so deletes a collection without elements. */
-  #looksAt(owner: Address): Promise<void> {
-    return new Promise((resolve) => this.#node.turns.run(owner, new AskedCommands([], () => resolve())));
+  #looksAt(owner: Address): Promise<unknown> {
+    if (this.#node.strict.covers(owner)) return this.#node.strict.touch(owner);
+    return new Promise<void>((resolve) => this.#node.turns.run(owner, new AskedCommands([], () => resolve())));
   }
 
-  /** Resolves to what `use` does in the key's turn. */
-  async #inTurn<T>(owner: Address, use: () => Promise<T>): Promise<T> {
-    const { keyLines } = this.#node;
+  /** Resolves to what `use` does in the key's turn. Of a strict key the own replica then has all that is decided, or nothing is done. */
+  async #inTurn<T>(owner: Address, use: () => Promise<T>): Promise<T | undefined> {
+    const { keyLines, strict } = this.#node;
+    const isStrict = strict.covers(owner);
+    if (isStrict && !(await strict.touch(owner))) return this.#giveUp(owner);
     await new Promise<void>((resolve) => keyLines.enter(owner.name, { begin: resolve }));
     try {
-      return await use();
+      return isStrict && !strict.leads(owner) ? this.#giveUp(owner) : await use();
     } finally {
       keyLines.leave(owner.name);
     }
@@ -185,9 +189,10 @@ export class ElementSweep extends BackgroundLoop {
   async #deleteSome(owner: Address, from: string): Promise<Step | undefined> {
     const node = this.#node;
     const keyspace = node.keyspaces.ofRow(owner);
-    let head = await this.#read(owner, keyspace);
+    const isStrict = node.strict.covers(owner);
+    let head = isStrict ? this.#decided(owner) : await this.#read(owner, keyspace);
     // Where nothing says that the collection is no more, a replica may have missed its head, and have its elements. So all are asked.
-    if (head !== undefined && !isProof(head))
+    if (head !== undefined && !isStrict && !isProof(head))
       head = await this.#read(owner, { ...keyspace, r: keyspace.n, sloppy: false });
     // Too few can tell.
     if (head === undefined) return this.#giveUp(owner);
@@ -224,6 +229,13 @@ export class ElementSweep extends BackgroundLoop {
   #giveUp(owner: Address): undefined {
     this.#looked.delete(owner.name);
     return undefined;
+  }
+
+  /** The own row of a strict key. Undefined: it is not in memory, or has expired without a deletion so far. */
+  #decided(owner: Address): ObjectBytes | null | undefined {
+    const head = this.#node.replica.peek(owner);
+    if (!head) return head;
+    return tidiedValue(head, this.#node.world.clock.nowMs()) === undefined ? Buffer.from(head) : undefined;
   }
 
   /** The key's own row. Undefined: too few replicas have answered. */

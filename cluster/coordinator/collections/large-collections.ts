@@ -87,6 +87,13 @@ export class LargeCollections {
     return agreed(this.#node, this.#agreement, address, held, async (own) => own);
   }
 
+  /** Whether a peer has the same rows. What differs is exchanged. */
+  async agree(address: Address, held: KeyHeld, peer: Peer): Promise<boolean> {
+    hide(this.#node, address, held);
+    const { elements } = this.#node.replica;
+    return (await soon(async () => this.#agreement.with(peer, address, await elements.summary(address)))) === true;
+  }
+
   /**
    * Takes the collection out, for a transaction of this node, with all that the lead had when it gave the key. `lead`: undefined if that is
    * this node. Unless it `isNeeded`, one that would have to be read first stays closed. It may have a gap, or go by names.

@@ -2,6 +2,7 @@
  * The rows of a large collection for a transaction whose node is no replica: it asks the lead, which has given it the key, for those that it
  * needs. If they change there meanwhile, or the lead goes away, the transaction begins anew.
  */
+
 import assert from 'node:assert/strict';
 import type { Extent } from '../../census/collections.js';
 import type { Summary } from '../../census/tally.js';
@@ -15,12 +16,13 @@ import { readable } from '../../wire/byte-fields.js';
 import type { Peer } from '../../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../../wire/queries.js';
 import type { Coordination } from '../coordination.js';
+import type { RowsToWrite } from '../copies/row-put.js';
 import { madeRow, type Policy, type RowPut } from '../copies/row-put.js';
 import { askAnyway } from '../leading/relay.js';
 import { encodeFailure, failureIn } from '../transaction/message.js';
 import { LEAD_GONE, type RowsAtLead } from '../transaction/taken.js';
 import { isSame } from './agreement.js';
-import { OwnRows, type RowsToRead, type RowsToWrite } from './collection-rows.js';
+import { OwnRows, type RowsToRead } from './collection-rows.js';
 import { ASKED_AT_EACH_END, ASKED_BYTES, ASKED_KEPT_MAX, ASKED_TRIES_MAX, OPENED_AT_ONCE } from './limits.js';
 import {
   CHANGED,

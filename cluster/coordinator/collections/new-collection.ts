@@ -3,6 +3,7 @@
  * the head. Until that has come nobody sees the rows (`version/rows-ahead.ts`), and all see what the key had before. So whichever node dies, the
  * key has all of the collection, or what it had.
  */
+
 import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
 import { LOT_COLLECTION_MIN } from '../../replica/limits.js';
@@ -17,11 +18,11 @@ import { type Dot, joinClocks, type VersionVector } from '../../version/object.j
 import { aheadOf } from '../../version/rows-ahead.js';
 import type { Coordination } from '../coordination.js';
 import { TOO_MANY_ACTORS } from '../copies/put-refusals.js';
+import type { RowsToWrite } from '../copies/row-put.js';
 import { madeRow, type RowPut } from '../copies/row-put.js';
 import { encodeSuccessor } from '../copies/successor.js';
 import type { KeyMinting } from '../leading/runs-turns.js';
 import { beforeWriting } from '../outcome.js';
-import type { RowsToWrite } from './collection-rows.js';
 import { hiddenBy, writtenOf } from './element-rows.js';
 import { allKnowRuns, ElementRuns, together, writtenRun } from './element-runs.js';
 import {

@@ -53,3 +53,11 @@ export type SpreadDone = (failure: Failure | undefined, objects: readonly Object
 export function madeRow(address: Address, made: ObjectBytes): RowPut {
   return { address, context: undefined, written: [], made };
 }
+
+/** For the rows of a new collection. Nothing rejects. */
+export interface RowsToWrite {
+  /** All writes of the rows that are under the key, also of those that a deleted collection has left. */
+  seen(): Promise<VersionVector | Failure>;
+  /** `rows` are made. */
+  put(rows: readonly RowPut[], loose: Policy['loose']): Promise<Failure | undefined>;
+}

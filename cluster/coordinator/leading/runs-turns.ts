@@ -78,6 +78,9 @@ export interface RunsTurns {
   /** A transaction has made this of a key that this node leads. Gives the elements rows if there are too many for one value. */
   grow(address: Address, object: ObjectBytes): void;
 
+  /** Makes the rows of a large collection, whose head is in memory, the same here and at a peer. Resolves to whether they are. */
+  agree(address: Address, peer: Peer): Promise<boolean>;
+
   /** The object of a key for a transaction, whose node may read the rows of a large collection. Asserts that the key is taken. */
   give(address: Address, object: ObjectBytes, rows: WantedKey['rows']): Promise<GivenKey | Failure>;
 

@@ -123,7 +123,7 @@ export class Turns implements RunsTurns {
   }
 
   grow(address: Address, object: ObjectBytes): void {
-    if (isElement(address) || !hasTooMany(this.#nodeOf(), object)) return;
+    if (isElement(address) || !hasTooMany(this.#nodeOf(), object) || this.#nodeOf().strict.covers(address)) return;
     const { keyLines, replica, world } = this.#nodeOf();
     const spread = async (): Promise<void> => {
       const limit = world.timers.after(OPENING_MS, () => this.takesLong(address));
@@ -138,6 +138,12 @@ export class Turns implements RunsTurns {
       keyLines.leave(address.name);
     };
     keyLines.enter(address.name, { begin: () => void spread() });
+  }
+
+  async agree(address: Address, peer: Peer): Promise<boolean> {
+    const node = this.#nodeOf();
+    const head = node.replica.peek(address);
+    return Boolean(head && (await this.#collections().agree(address, headIn(node, address, head), peer)));
   }
 
   async give(address: Address, object: ObjectBytes, rows: WantedKey['rows']): Promise<GivenKey | Failure> {

@@ -10,7 +10,7 @@ import { isLead } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import { isNothingDone } from '../outcome.js';
 import { decodeQuestion, encodeChanged, encodeFailure, encodeTaken, type TransactionQuestion } from './message.js';
-import type { TakeDone } from './taken.js';
+import type { TakeDone, WantedKey } from './taken.js';
 
 const NOTHING = Buffer.alloc(0);
 const DONE = Buffer.of(0);
@@ -42,8 +42,10 @@ export function answerTransaction(node: Coordination): AnswerQuery {
           answer(
             taken === undefined ? (failure ? encodeFailure(failure) : NOTHING) : fitting(node, encodeTaken(taken)),
           );
-        // The other node will hear who leads them.
-        if (!question.wanted.every(({ address }) => isLead(node, address))) answer(NOTHING);
+        const isMeant = ({ address, isStrict = false }: WantedKey): boolean =>
+          isLead(node, address) && node.strict.covers(address) === isStrict;
+        // The other node will hear who leads them, and which are strict.
+        if (!question.wanted.every(isMeant)) answer(NOTHING);
         else takenKeys[question.kind](from, question.id, question.wanted, done);
         break;
       }

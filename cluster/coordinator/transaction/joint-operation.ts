@@ -34,6 +34,8 @@ export interface JointOperation {
   readonly client: object;
   /** Whether it may use keys that it does not name. It then comes after all others of its client of which that is true, whatever their keys. */
   readonly mayNeedMore: boolean;
+  /** Whether it names strict keys. */
+  readonly isStrict?: boolean | undefined;
   /** Each key once. */
   readonly keys: readonly WantedKey[];
   /**

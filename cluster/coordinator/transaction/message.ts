@@ -5,10 +5,11 @@
  * ```
  *   take      u8 1 | id u64 | asked u64 | count u32 | count × (key, reads u8)
  *                  reads 1: its value matters, 2: so it does, and the node has the rows of a large collection itself;
- *                  3: so it does, and the node will ask for the rows that it needs
+ *                  3: so it does, and the node will ask for the rows that it needs; + 8: it is strict
  *   answer    u8 0 | counter u64 | count × (actor 8 | known u8 | epoch: actor 8, counter u64 | there u8, object | summary: count u64, sum u32)
  *                  known: 1 if the epoch follows, and 2 if the summary of a large collection's rows does;
  *                  4: behind that, length u32 | the clock of the rows; 8: behind that, rows u64 | elements u64 | length u32 | reach, as a decimal
+ *                  behind strict keys: length u32 | their terms (`../../strict/questions.ts`)
  *                  if it is too long for a frame: where it is (`../collections/long-answers.ts`)
  *   commit    u8 2 | id u64 | own u32 | safe u8 | count u32 | count × (key, object)
  *                  the first `own` keys are those of this lead. safe 0: it writes these to their replicas;
@@ -51,6 +52,7 @@ const HAS_EPOCH = 1;
 const HAS_SUMMARY = 2;
 const HAS_CLOCK = 4;
 const HAS_EXTENT = 8;
+const IS_STRICT = 8;
 const SAYS_HELD = 64;
 
 export type TransactionQuestion =
@@ -93,8 +95,10 @@ export function encodeQuestion(question: TransactionQuestion, partitionCount: nu
     writer.u64(question.asked);
     if (question.stamp !== undefined) writer.raw(encodeStamp(question.stamp));
     writer.u32(question.wanted.length);
-    for (const { address, reads, rows, held } of question.wanted) {
-      writeAddress(writer, address, partitionCount).u8(reads ? 1 + ROWS.indexOf(rows) : 0);
+    for (const { address, reads, rows, held, isStrict } of question.wanted) {
+      writeAddress(writer, address, partitionCount).u8(
+        (reads ? 1 + ROWS.indexOf(rows) : 0) + (isStrict ? IS_STRICT : 0),
+      );
       if (question.stamp === undefined) continue;
       writer.u8(held === undefined ? 0 : 1);
       if (held !== undefined) writer.u32(held.fingerprint);
@@ -138,7 +142,8 @@ function readQuestion(
         const address = readAddress(reader, partitionCount);
         const reads = reader.u8();
         const held = stamp !== undefined && reader.u8() === 1 ? { fingerprint: reader.u32(), atUs } : undefined;
-        return { address, reads: reads !== 0, rows: ROWS[reads - 1], held };
+        const key = { address, reads: reads !== 0, rows: ROWS[(reads & ~IS_STRICT) - 1], held };
+        return (reads & IS_STRICT) === 0 ? key : { ...key, isStrict: true };
       });
       const kind = code === CODES.take ? 'take' : code === CODES.add ? 'add' : 'more';
       return { kind, id, asked, stamp, wanted };
@@ -170,7 +175,7 @@ export function failureIn(answer: Buffer): Failure | undefined {
   return answer[0] === 0 ? undefined : decodeReply(answer).failure;
 }
 
-export function encodeTaken({ counter, keys }: Taken): Buffer {
+export function encodeTaken({ counter, keys, terms }: Taken): Buffer {
   const writer = new FieldWriter().u8(0).u64(counter);
   for (const { object, actor, absentEpoch, summary, atLead } of keys) {
     const ofRows = (atLead === undefined ? 0 : HAS_CLOCK) + (atLead?.extent === undefined ? 0 : HAS_EXTENT);
@@ -184,6 +189,7 @@ export function encodeTaken({ counter, keys }: Taken): Buffer {
     if (atLead?.extent !== undefined)
       writer.u64(atLead.extent.rows).u64(atLead.extent.elements).text(String(atLead.extent.reach));
   }
+  if (terms !== undefined) writer.bytes(terms);
   return writer.finish();
 }
 
@@ -203,8 +209,9 @@ export function decodeTaken(answer: Buffer, wanted: readonly WantedKey[]): Taken
     const extent = (known & HAS_EXTENT) === 0 ? undefined : readExtent(reader);
     return { address, actor, absentEpoch, object, summary, atLead: clock && { clock, extent } };
   });
+  const terms = wanted[0]?.isStrict === true ? reader.bytes() : undefined;
   reader.end();
-  return { counter, keys };
+  return terms === undefined ? { counter, keys } : { counter, keys, terms };
 }
 
 function readExtent(reader: FieldReader): Extent {

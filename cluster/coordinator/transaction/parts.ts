@@ -25,7 +25,9 @@ export function byLead(node: Coordination, wanted: readonly WantedKey[]): Part[]
     const version = lead.peer === undefined ? VERSION_MAX : versionOfLead(lead.peer);
     if (!takesTransactions(version)) return undefined;
     const known = parts.get(lead);
-    const key = { address: one.address, reads: one.reads, rows: whereRowsAre(node, one, lead, version) };
+    const rows = whereRowsAre(node, one, lead, version);
+    const isStrict = node.strict.covers(one.address);
+    const key = { address: one.address, reads: one.reads || isStrict, rows, isStrict };
     if (known === undefined) parts.set(lead, [key]);
     else known.push(key);
   }
@@ -51,7 +53,7 @@ export function heldOf(
 ): { readonly stamp?: Stamp; readonly wanted: readonly WantedKey[] } {
   // Who passes it on has a clock of its own.
   const isKnown = knowsLeads(peer.version() ?? VERSION_MIN) && leads.via(peer.id) === undefined && leads.areAllWhole;
-  if (!isKnown) return { wanted };
+  if (!isKnown || wanted[0].isStrict === true) return { wanted };
   const atUs = world.clock.monotonicUs();
   const { process, withinMs } = forwarding;
   const held = wanted.map((each) => {

@@ -17,6 +17,8 @@ export interface Open {
   readonly operation: JointOperation;
   /** With those that it has turned out to need. */
   keys: readonly WantedKey[];
+  /** Monotonic. */
+  readonly sinceUs: number;
   hasRun: boolean;
   /** How often it had to run again for keys that it lacked. */
   lacks: number;

@@ -5,6 +5,7 @@ import { LEAD_GONE_MS, LEADS_GONE_MAX, TRANSACTION_KEYS_MAX, TRANSACTION_RUNS_MA
 import { beforeWriting } from '../outcome.js';
 import { byKeys, inLines, type JointOperation } from './joint-operation.js';
 import { type Open, runOnKeys } from './run-on-keys.js';
+import { strictHindrance, withoutOtherGuesses } from './strict-or-not.js';
 import { eachOnce, LEAD_GONE } from './taken.js';
 import { Transaction } from './transaction.js';
 import type { ViewedKeys } from './viewed-keys.js';
@@ -17,9 +18,10 @@ const TOO_MANY_KEYS: Failure = {
 /** Resolves when all have ended. Never rejects. */
 export async function runTogether(node: Coordination, operations: readonly JointOperation[]): Promise<void> {
   node.counters.transactions += operations.length;
-  const open = operations.map(
-    (operation): Open => ({ operation, keys: operation.keys, hasRun: false, lacks: 0, leadsGone: 0, isAlone: false }),
-  );
+  const sinceUs = node.world.clock.monotonicUs();
+  const open = operations.map((operation): Open => {
+    return { operation, keys: operation.keys, sinceUs, hasRun: false, lacks: 0, leadsGone: 0, isAlone: false };
+  });
   await runAll(node, open);
 }
 
@@ -41,7 +43,14 @@ async function runSome(node: Coordination, open: readonly Open[]): Promise<reado
     await Promise.all([runAll(node, [first]).then(() => runAll(node, after)), runAll(node, others)]);
     return [];
   }
+  if (node.strict.isOn) for (const one of open) one.keys = withoutOtherGuesses(node, one.keys);
   const wanted = eachOnce(open.flatMap(({ keys }) => keys));
+  const hindered = node.strict.isOn ? strictHindrance(node, wanted) : undefined;
+  if (hindered !== undefined) {
+    if (open.length > 1) return runApart(node, open);
+    if (hindered.address !== undefined && (await node.strict.waits(hindered.address, first.sinceUs))) return open;
+    return fail(node, open, hindered.failure);
+  }
   const transaction = wanted.length > TRANSACTION_KEYS_MAX ? undefined : Transaction.on(node, wanted);
   if (transaction === undefined) return runWithout(node, open);
   if ('code' in transaction) return fail(node, open, transaction);
@@ -126,6 +135,7 @@ async function fail(node: Coordination, open: readonly Open[], failure: Failure)
 function end(node: Coordination, open: readonly Open[], failure: Failure | undefined): void {
   for (const { operation } of open) {
     if (failure?.code === 'Overloaded') node.counters.transactions_given_up++;
+    if (failure?.code === 'Unavailable') node.counters.write_quorum_failures++;
     operation.done(failure);
   }
 }

@@ -178,8 +178,10 @@ export class TakenKeys implements GivesKeys {
 
   letGo(owner: NodeId, id: number): void {
     const name = nameOf(owner, id);
+    const taking = this.#takings.get(name);
     this.#ended.delete(name);
-    this.#end(name, this.#takings.get(name));
+    if (taking !== undefined) taking.isLetGo = true;
+    this.#end(name, taking);
   }
 
   letGoAll(isMeant: (key: string) => boolean = () => true): void {

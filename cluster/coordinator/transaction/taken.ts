@@ -15,7 +15,10 @@ export const GIVEN_AWAY = {
 } as const satisfies Failure;
 
 /** A lead went away before anything was written. The transaction can begin anew, with the next one. */
-export const LEAD_GONE: Failure = { code: 'Overloaded', reason: 'the nodes that lead its keys keep going away' };
+export const LEAD_GONE = {
+  code: 'Overloaded',
+  reason: 'the nodes that lead its keys keep going away',
+} as const satisfies Failure;
 
 /** A key that an operation on several keys needs. */
 export interface WantedKey {
@@ -24,6 +27,8 @@ export interface WantedKey {
   readonly reads: boolean;
   /** The operation has not named it, and may not need it. It is only taken along where nobody has to be waited for. */
   readonly isGuess?: boolean;
+  /** Whether the transaction's node takes it for strict. */
+  readonly isStrict?: boolean;
   /** Where the transaction reads the rows of a large collection: at its own replica, or at the lead. Undefined: it is given all elements. */
   readonly rows?: 'own' | 'asked' | undefined;
   /** What the transaction's node held of it when it asked, if that can count as a read. */
@@ -68,6 +73,8 @@ export interface RowsAtLead {
 export interface Taken {
   readonly counter: number;
   readonly keys: readonly TakenKey[];
+  /** Of strict keys: see `KeysGiven`. */
+  readonly terms?: Buffer | undefined;
 }
 
 /** An object that a transaction has written. */

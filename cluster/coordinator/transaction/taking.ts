@@ -15,14 +15,17 @@ import { GetOperation } from '../copies/get.js';
 import { GetsTogether } from '../copies/get-together.js';
 import type { QueuedChange } from '../leading/key-lines.js';
 import { isAmongPrimaries } from '../placement.js';
+import type { KeysGiven } from '../strict-keys.js';
 import { KEYS_READ_AT_ONCE } from './limits.js';
-import type { ChangedKey, TakeDone, Taken, TakenKey, WantedKey } from './taken.js';
+import { type ChangedKey, LEAD_GONE, type TakeDone, type Taken, type TakenKey, type WantedKey } from './taken.js';
 
 export class Taking implements QueuedChange {
   /** When its node was heard of last. */
   atUs: number;
   /** How many looks in a row have found its node gone. */
   looksGone = 0;
+  /** Whether its node has said that it writes nothing more. */
+  isLetGo = false;
   readonly #node: Coordination;
   readonly #beganUs: number;
   #isLong = false;
@@ -42,6 +45,9 @@ export class Taking implements QueuedChange {
   #hasEnded = false;
   #failure: Failure | undefined;
   #taken: Taken | undefined;
+  /** Of strict keys: one for each time that it was asked, and for how many keys these are or will be. */
+  readonly #given: KeysGiven[] = [];
+  #givenCount = 0;
 
   constructor(
     node: Coordination,
@@ -147,7 +153,20 @@ export class Taking implements QueuedChange {
       this.#node.keyLines.enter(this.#nameAt(this.#takenCount), this);
     }
     this.#isEntering = false;
-    if (this.#takenCount === this.#wanted.length && !this.#hasEnded) this.#readSome();
+    if (this.#takenCount < this.#wanted.length || this.#hasEnded) return;
+    if (this.#asked[0]?.isStrict === true) void this.#giveStrict();
+    else this.#readSome();
+  }
+
+  async #giveStrict(): Promise<void> {
+    if (this.#givenCount === this.#wanted.length) return;
+    this.#givenCount = this.#wanted.length;
+    const given = (await this.#node.strict.give(this.#asked.map(({ address }) => address))) ?? LEAD_GONE;
+    if ('code' in given) this.#fail(given);
+    else if (!this.#hasEnded) {
+      this.#given.push(given);
+      this.#readSome();
+    }
   }
 
   begin(): void {
@@ -166,6 +185,7 @@ export class Taking implements QueuedChange {
   end(): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
+    if (!this.isLetGo) for (const given of this.#given) given.isLost();
     for (let at = 0; at < this.#takenCount; at++) {
       const name = this.#nameAt(at);
       if (this.#isLong) this.#node.turns.isOver(this.#wanted[at].address);
@@ -186,9 +206,9 @@ export class Taking implements QueuedChange {
     while (this.#readCount < this.#wanted.length && this.#readCount - this.#keys.size < KEYS_READ_AT_ONCE) {
       const wanted = this.#wanted[this.#readCount++];
       if (wanted === undefined) break;
-      const { address, reads } = wanted;
+      const { address, reads, isStrict } = wanted;
       const keyspace = node.keyspaces.ofRow(address);
-      if (!reads || this.#isReadThere(wanted)) this.#load(address, undefined);
+      if (!reads || isStrict === true || this.#isReadThere(wanted)) this.#load(address, undefined);
       else if (!together.takes(address, keyspace, node.routes.placement(address.partition, keyspace.n), address)) {
         new GetOperation(node, address, address, this.#onRead, keyspace).start();
       }
@@ -272,7 +292,12 @@ export class Taking implements QueuedChange {
   #finish(): void {
     if (this.#hasEnded || this.#taken !== undefined) return;
     const keys = this.#asked.flatMap(({ address }) => this.#keys.get(address.name) ?? []);
-    this.#taken = { counter: this.#node.hybridClock.next(), keys };
+    const given = this.#given.at(-1);
+    if (given?.isFlushed() === true) {
+      this.#fail(LEAD_GONE);
+      return;
+    }
+    this.#taken = { counter: this.#node.hybridClock.next(), keys, terms: given?.terms };
     this.#done(undefined, this.#taken);
   }
 

@@ -28,7 +28,8 @@ import { areElsewhere, fetchAnswers } from '../collections/long-answers.js';
 import { leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import { askAnyway } from '../leading/relay.js';
-import { beforeWriting, isNothingDone, ofPart } from '../outcome.js';
+import { beforeWriting, isNothingDone, mayHaveWritten, ofPart } from '../outcome.js';
+import type { StrictTransaction } from '../strict-keys.js';
 import type { Target } from '../target.js';
 import { assumedKey } from './assumed-key.js';
 import { commitAtAll, type Led, ownFirst, sharedReplicas } from './commit-at-all.js';
@@ -44,6 +45,7 @@ import {
   WORK_MS_MAX,
 } from './limits.js';
 import { decodeTaken, encodeQuestion, failureIn, type TransactionQuestion } from './message.js';
+import { tidyKey } from './one-value.js';
 import { byLead, heldOf, type Part } from './parts.js';
 import { refusalOf } from './refusals.js';
 import { type ChangedKey, GIVEN_AWAY, LEAD_GONE, type Taken, type WantedKey } from './taken.js';
@@ -74,12 +76,15 @@ export class Transaction {
   /** The actors under which they mint for missing keys. */
   readonly #actors = new Map<NodeId, Buffer>();
   #writes = false;
+  /** Undefined: its keys are not strict. */
+  readonly #strict: StrictTransaction | undefined;
 
   private constructor(node: Coordination, parts: Part[]) {
     this.#node = node;
     this.#parts = parts;
     // No other transaction of this node has it, not even in another life.
     this.#id = node.hybridClock.next();
+    this.#strict = parts[0]?.wanted[0].isStrict === true ? node.strict.begin(this.#id) : undefined;
     this.#beganUs = node.world.clock.monotonicUs();
     this.#askedUs = this.#beganUs;
     this.#heldUs = this.#beganUs;
@@ -149,7 +154,10 @@ export class Transaction {
 
   /** Takes more keys, if nobody else has or wants them. Returns whether it has all of them. Never rejects. */
   async add(wanted: readonly WantedKey[]): Promise<boolean> {
-    const parts = byLead(this.#node, wanted);
+    const { strict } = this.#node;
+    const isOfKind = ({ address }: WantedKey): boolean =>
+      this.#strict === undefined ? !strict.covers(address) : strict.covers(address) && !strict.hindrance(address);
+    const parts = wanted.every(isOfKind) ? byLead(this.#node, wanted) : undefined;
     if (parts === undefined || 'code' in parts) return false;
     const given = await Promise.all(
       parts.map((part) => {
@@ -173,7 +181,18 @@ export class Transaction {
     for (const key of taken.keys) this.#node.transactions.wasGiven(key);
     const absent = taken.keys.find(({ object }) => object === null);
     if (absent !== undefined) this.#actors.set(part.lead.id, absent.actor);
-    return this.#keys.add(taken, (...asked) => this.#lend(part, ...asked));
+    if (this.#strict?.took(part.lead, taken.terms) === false) return Promise.resolve(LEAD_GONE);
+    const adding = this.#keys.add(taken, (...asked) => this.#lend(part, ...asked));
+    return this.#strict === undefined ? adding : adding.then((failure) => failure ?? this.#tidy(taken));
+  }
+
+  #tidy({ keys }: Taken): Failure | undefined {
+    for (const { address } of keys) {
+      const viewed = this.#keys.get(address);
+      const failure = viewed === undefined || viewed.isAssumed ? undefined : tidyKey(this.#node, this.#keys, viewed);
+      if (failure !== undefined) return failure;
+    }
+    return undefined;
   }
 
   #lend({ lead }: Part, ...[taken, mint, isNeeded]: Parameters<Lend>): ReturnType<Lend> {
@@ -190,6 +209,7 @@ export class Transaction {
   /** Writes what has changed, and gives the keys back. Never rejects. */
   async commit(): Promise<Failure | undefined> {
     const writing = (await this.#writeAhead()) ?? (await this.#changed());
+    if (this.#strict !== undefined) return this.#commitStrict(this.#strict, writing);
     if ('code' in writing || writing.length === 0) {
       // What it has read may be old by now.
       const refused = 'code' in writing ? writing : (await this.#areKeysHeld()) ? undefined : LEAD_GONE;
@@ -216,6 +236,23 @@ export class Transaction {
         ? this.#commitAtLeads(writing, changed, isLong)
         : commitAtAll(this.#node, this.#id, shared, writing, changed),
     );
+  }
+
+  async #commitStrict(strict: StrictTransaction, writing: readonly Led[] | Failure): Promise<Failure | undefined> {
+    const changed = 'code' in writing ? [] : writing.flatMap(({ own }) => own);
+    const refused = 'code' in writing ? writing : refusalOf(this.#node, changed, true);
+    if (refused !== undefined) {
+      this.letGo();
+      return refused.code === 'Unavailable' ? LEAD_GONE : refused;
+    }
+    this.#keys.end();
+    this.#node.hybridClock.observe(this.#keys.mint());
+    const failure = await strict.commit(
+      this.#parts.map(({ lead }) => lead),
+      changed,
+    );
+    this.#writes = failure === undefined || mayHaveWritten(failure);
+    return failure;
   }
 
   /** `isLong`: this node writes to the replicas itself. */
@@ -292,8 +329,13 @@ export class Transaction {
     );
     for (const { lead, address, reads } of all) {
       const viewed = this.#keys.get(address);
+      const strictRows = viewed && this.#strict?.rowsAhead(address);
+      // No lead gives the elements of a strict collection their rows afterwards.
+      const unwritten =
+        strictRows && viewed.object === viewed.taken.object && writeOpened(this.#node, this.#keys, viewed);
+      if (unwritten) return unwritten;
       // Who only overwrites a key does not know whether other replicas hold something there.
-      const made = reads && viewed !== undefined ? newCollectionIn(this.#node, viewed, lead) : undefined;
+      const made = reads && viewed !== undefined ? newCollectionIn(this.#node, viewed, lead, strictRows) : undefined;
       const completing = viewed === undefined ? undefined : completeNew(this.#node, this.#keys, viewed);
       if (completing !== undefined) await completing;
       if (viewed === undefined || made === undefined) continue;
@@ -312,7 +354,8 @@ export class Transaction {
         const viewed = this.#keys.get(address);
         // The lead has not given it.
         if (viewed === undefined) continue;
-        const failure = writeOpened(this.#node, this.#keys, viewed);
+        const failure =
+          writeOpened(this.#node, this.#keys, viewed) ?? (this.#strict && tidyKey(this.#node, this.#keys, viewed));
         if (failure !== undefined) return failure;
         const { taken, object, lent } = viewed;
         const isSame = object === null || object === taken.object;
@@ -367,7 +410,7 @@ export class Transaction {
     if (bytes === undefined) return undefined;
     const taken = readable(() => failureIn(bytes) ?? decodeTaken(bytes, wanted)) ?? MALFORMED;
     if (!('code' in taken)) hybridClock.observe(taken.counter);
-    return taken;
+    return 'reason' in taken && taken.reason === LEAD_GONE.reason ? undefined : taken;
   }
 
   async #commitAt({ lead, own }: Led, writing: readonly Led[]): Promise<Failure | undefined> {

@@ -3,6 +3,7 @@
  * keys once, and what they have written is written once. If one has a key that others want later, these wait here for its end, and then run
  * together too. So many clients pay for the messages between the nodes together, also where all of them work on one queue.
  */
+import { leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import type { JointOperation, PlaceInLine, RunsOperations } from './joint-operation.js';
 import { TOGETHER_MAX } from './limits.js';
@@ -33,8 +34,8 @@ export class Transactions implements RunsOperations {
   readonly #sending: Sending;
   /** The last one that wants a key, by the key's name. */
   readonly #shared = new Map<string, SharedTransaction>();
-  /** What has come in this turn, and waits for nobody. */
-  #coming: SharedTransaction | undefined;
+  /** What has come in this turn, and waits for nobody. That for strict keys goes by their leads: one that stands still holds up no others. */
+  readonly #coming = new Map<string, SharedTransaction>();
 
   /** `nodeOf` gives that of which this is a part. */
   constructor(nodeOf: () => Coordination) {
@@ -47,7 +48,7 @@ export class Transactions implements RunsOperations {
   }
 
   run(operation: JointOperation, after: PlaceInLine | undefined): PlaceInLine {
-    const anywhere = (): SharedTransaction => this.#before(operation) ?? this.#comingNow();
+    const anywhere = (): SharedTransaction => this.#before(operation) ?? this.#comingNow(operation);
     let shared = after instanceof SharedTransaction ? after : anywhere();
     while (!shared.takesMore) {
       // An operation that was sent to another node may outlast the transaction in which it stood.
@@ -67,11 +68,17 @@ export class Transactions implements RunsOperations {
     return undefined;
   }
 
-  #comingNow(): SharedTransaction {
-    if (this.#coming?.takesMore === true) return this.#coming;
+  #comingNow({ isStrict, keys }: JointOperation): SharedTransaction {
+    const node = this.#nodeOf();
+    const leads = isStrict ? `by ${[...new Set(keys.map(({ address }) => leadOf(node, address)?.id))].sort()}` : '';
+    const coming = this.#coming.get(leads);
+    if (coming?.takesMore === true) return coming;
     const shared = new SharedTransaction();
-    this.#coming = shared;
-    this.#nodeOf().world.timers.endOfTurn(() => void this.#begin(shared));
+    this.#coming.set(leads, shared);
+    node.world.timers.endOfTurn(() => {
+      if (this.#coming.get(leads) === shared) this.#coming.delete(leads);
+      void this.#begin(shared);
+    });
     return shared;
   }
 

@@ -1,4 +1,5 @@
 /** Large collections that a transaction has put under its keys. Their elements are written before the transaction's commit. */
+
 import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
 import { type Address, elementsOf } from '../../ring/address.js';
@@ -8,12 +9,13 @@ import { newestKind } from '../../version/encoded.js';
 import { keyExpiryMs } from '../../version/key-expiry.js';
 import { COLLECTION } from '../../version/kinds.js';
 import { lendsRows } from '../../wire/versions.js';
-import { OwnRows, type RowsToWrite } from '../collections/collection-rows.js';
+import { OwnRows } from '../collections/collection-rows.js';
 import { writtenByLead } from '../collections/lead-rows.js';
-import { NEW_IN_RUNS_AT_ONCE } from '../collections/limits.js';
+import { NEW_IN_RUNS_AT_ONCE, SMALL_BYTES_MAX } from '../collections/limits.js';
 import { type NewCollection, writeNew } from '../collections/new-collection.js';
 import { isPrimary } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
+import type { RowsToWrite } from '../copies/row-put.js';
 import { versionOfLead } from '../leading/earlier-versions.js';
 import type { Target } from '../target.js';
 import { ONE_VALUE_BYTES_MAX } from './limits.js';
@@ -27,11 +29,12 @@ interface Ahead extends NewCollection {
   readonly rows: RowsToWrite;
 }
 
-/** What is written ahead of this key. Undefined: it goes with the commit. */
+/** What is written ahead of this key. Undefined: it goes with the commit. `strictRows`: where the rows of a strict key go. */
 export function newCollectionIn(
   node: Coordination,
   { taken, object, opened, lent }: ViewedKey,
   lead: Target,
+  strictRows: RowsToWrite | undefined,
 ): Ahead | undefined {
   const { databases, smallElementsMax } = node;
   const { address, object: before } = taken;
@@ -39,7 +42,7 @@ export function newCollectionIn(
   const [sibling, ...others] = decodeObject(object).siblings;
   if (sibling === undefined || others.length > 0 || opened?.isMissing === true) return undefined;
   if (databases.missingAt(elementsOf(address.db)) !== undefined) return undefined;
-  const rows = writerOfRows(node, address, lead);
+  const rows = strictRows ?? writerOfRows(node, address, lead);
   if (rows === undefined) return undefined;
   const later = opened?.takeLater();
   const changes = opened === undefined ? NO_CHANGES : opened.changes();
@@ -49,7 +52,8 @@ export function newCollectionIn(
   }
   let bytes = sibling.value.length;
   for (const element of changes.values()) bytes += element?.value.length ?? 0;
-  const isSmall = elementCount(sibling.value) + changes.size <= smallElementsMax && bytes <= ONE_VALUE_BYTES_MAX;
+  const bytesMax = strictRows === undefined ? ONE_VALUE_BYTES_MAX : SMALL_BYTES_MAX;
+  const isSmall = elementCount(sibling.value) + changes.size <= smallElementsMax && bytes <= bytesMax;
   if (isSmall && later === undefined) return undefined;
   const { type, clock, elements } = decodeCollection(sibling.value);
   const expiryMs = opened?.expiryMs ?? keyExpiryMs(sibling);

@@ -42,11 +42,14 @@ function swap(call: Call) {
 /** Runs `change` after all earlier commands of the connection are answered, and before all later ones. */
 function alone({ server, connection, slot }: Call, change: () => Promise<Failure | number | undefined>) {
   connection.requests.runAlone(slot, () => {
-    void change().then((outcome) => {
-      if (typeof outcome === 'object' && refusesFailure(server, slot, outcome)) return;
-      slot.out.ok();
-      slot.complete();
-    });
+    const failureOf = (outcome: Failure | number | undefined) => (typeof outcome === 'object' ? outcome : undefined);
+    void server.node.strict
+      .atVoters(() => change().then(failureOf))
+      .then((failure) => {
+        if (refusesFailure(server, slot, failure)) return;
+        slot.out.ok();
+        slot.complete();
+      });
   });
 }
 

@@ -11,16 +11,21 @@ const DATABASE_WORD = { select: 1, move: 2 } as const;
 /** For these the old value makes no difference, for `SET` only without options. */
 const OVERWRITING: readonly string[] = ['set', 'mset', 'setex', 'psetex'];
 
-/**
- * The keys that the requests of a transaction need. Undefined: one of them is about keys that it does not name, such as
- * `FLUSHALL` or `KEYS`.
- */
+/** Whether one of the requests is about keys that it does not name, such as `FLUSHALL` or `KEYS`. */
+export function hasUnnamedKeys(server: Server, requests: readonly (readonly Buffer[])[]): boolean {
+  return requests.some((args) => {
+    const row = rowOf(server, args);
+    return row?.keys === undefined && row?.flags.some((flag) => flag === 'write' || flag === 'readonly');
+  });
+}
+
+/** The keys that the requests of a transaction name. */
 export function keysOf(
   server: Server,
   connection: ClientConnection,
   requests: readonly (readonly Buffer[])[],
   watched: readonly WatchedKey[],
-): WantedKey[] | undefined {
+): WantedKey[] {
   const { own } = connection;
   const wanted = watched.map(({ number, address }) => ({
     address: address.in(own.storedDatabase(number)),
@@ -30,7 +35,6 @@ export function keysOf(
   for (const args of requests) {
     const row = rowOf(server, args);
     if (row === undefined) continue;
-    if (row.keys === undefined && row.flags.some((flag) => flag === 'write' || flag === 'readonly')) return undefined;
     if (row.name === 'select') db = databaseIn(server, connection, args[DATABASE_WORD.select]) ?? db;
     for (const at of keyPositions(row, args) ?? []) {
       const address = own.addressOf(db, args[at]);

@@ -20,10 +20,14 @@ import { Gather } from '../gather.js';
 import { hasNewElements, isThere, markKey, NOTHING, stateOf } from '../key-state.js';
 import { sendAll } from '../pubsub/publishing.js';
 import { headStep, runSteps, type Steps } from '../steps.js';
-import { keysOf, rowOf } from './transaction-keys.js';
+import { hasUnnamedKeys, keysOf, rowOf } from './transaction-keys.js';
 
 const WITHOUT_MULTI = 'ERR EXEC without MULTI';
 const DOOMED = 'EXECABORT Transaction discarded because of previous errors.';
+const NO_ONE_STEP: Failure = {
+  code: 'Refused',
+  reason: 'a transaction on strict keys can not have commands that name no key, such as FLUSHDB or KEYS',
+};
 
 const multi: Handler = ({ server, connection, slot }) => {
   if (connection.transaction !== undefined) return refuse(server, slot, 'ERR MULTI calls can not be nested');
@@ -153,8 +157,9 @@ function runTransaction(
     else runSteps(firstChange(server, keys, watched), begin);
   };
   const wanted = keysOf(server, connection, requests, watched);
-  if (wanted === undefined) run(connection.own, finish);
-  else connection.own.transact(wanted, run, finish);
+  if (!hasUnnamedKeys(server, requests)) connection.own.transact(wanted, run, finish);
+  else if (wanted.some(({ address }) => server.node.strict.covers(address))) finish(NO_ONE_STEP);
+  else run(connection.own, finish);
 }
 
 /**

@@ -18,6 +18,7 @@ import { writeHints } from './dynamo-hints.js';
 import { insightSubcommands } from './dynamo-insight.js';
 import { type KeyPlace, writeOwners, writeVersions } from './dynamo-replies.js';
 import { status } from './dynamo-status.js';
+import { fence, strict } from './dynamo-strict.js';
 import { writePartitionSync, writeSync } from './dynamo-sync.js';
 import { writeTransfers } from './dynamo-transfers.js';
 
@@ -169,6 +170,21 @@ const subcommands: readonly CommandRow[] = [
   },
   {
     ...COMMON,
+    name: 'fence',
+    categories: ['@read', '@slow'],
+    arity: 4,
+    flags: ['readonly', 'noscript', 'no_multi'],
+    keys: { ...KEY_PLACE, flags: ['RO', 'access'] },
+    summary: 'If a strict key has this value: a number that is higher than that of each value before',
+    tips: ['nondeterministic_output'],
+    arguments: [
+      { name: 'key', type: 'key' },
+      { name: 'value', type: 'string' },
+    ],
+    run: fence,
+  },
+  {
+    ...COMMON,
     name: 'fill',
     categories: ['@write', '@slow'],
     arity: -6,
@@ -239,6 +255,17 @@ const subcommands: readonly CommandRow[] = [
     summary: 'Tells as JSON whether all is well, as `cartwheel status` does, and who has which partition',
     tips: ['nondeterministic_output'],
     run: status,
+  },
+  {
+    ...COMMON,
+    ...ADMIN,
+    name: 'strict',
+    arity: -2,
+    complexity: 'O(P) where P is the number of partitions',
+    summary: 'Tells how strict keyspaces stand. RESET gives them new voters, after a majority was lost for good',
+    tips: ['nondeterministic_output'],
+    arguments: [{ name: 'reset', type: 'pure-token', token: 'RESET', flags: ['optional'] }],
+    run: strict,
   },
   {
     ...COMMON,

@@ -2,6 +2,7 @@
 import { COMMAND_PREFIX } from '../../observe/latency-book.js';
 import type { LatencySummary } from '../../observe/recording.js';
 import type { Server } from '../../server.js';
+import { strictFields } from '../dynamo/dynamo-strict.js';
 import { counterFields } from './info-healing.js';
 import type { InfoField, InfoSection } from './info-section.js';
 
@@ -79,7 +80,8 @@ function fieldNameOf(prefix: string): string {
   );
 }
 
-function dynamoFields({ node, waitingWrites }: Server): InfoField[] {
+function dynamoFields(server: Server): InfoField[] {
+  const { node, waitingWrites } = server;
   const { membership, counters, keyspaces } = node;
   const members = membership.members();
   const replica = node.replica.stats();
@@ -90,11 +92,12 @@ function dynamoFields({ node, waitingWrites }: Server): InfoField[] {
     ['nodes', members.length],
     ['nodes_reachable', members.filter((member) => node.isReachable(member.id)).length],
   ];
-  for (const { prefix, n, r, w, sloppy, reconcile, durability } of keyspaces.rows()) {
+  for (const { prefix, n, r, w, sloppy, reconcile, durability, strict } of keyspaces.rows()) {
     const name = prefix === '' ? 'keyspace_default' : `keyspace_${fieldNameOf(prefix)}`;
     const quorum = `n=${n},r=${r},w=${w},sloppy=${sloppy ? 'yes' : 'no'}`;
-    fields.push([name, `${quorum},reconcile=${reconcile},durability=${durability}`]);
+    fields.push([name, `${quorum},reconcile=${reconcile},durability=${durability}${strict ? ',strict=yes' : ''}`]);
   }
+  fields.push(...strictFields(server).map(([name, value]): InfoField => [`strict_${name}`, value]));
   fields.push(...counterFields(counters, false));
   fields.push(['flush_sweep_partitions_left', node.flushSweep.partitionsLeft]);
   fields.push(

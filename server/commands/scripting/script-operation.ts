@@ -57,11 +57,15 @@ export class ScriptOperation {
     this.#expected = usualKeys.expect(`${script.sha} ${script.functionName ?? ''}`, texts(keys), texts(args));
     const { names } = this.#expected;
     this.#unused = new Set(names);
-    this.wanted = [...keys, ...names.map((name) => Buffer.from(name, 'latin1'))].map((key, at) => ({
+    const wanted = [...keys, ...names.map((name) => Buffer.from(name, 'latin1'))].map((key, at) => ({
       address: connection.addressOf(key),
       reads: true,
       isGuess: at >= keys.length,
     }));
+    const { strict } = server.node;
+    // Some name a channel as a key, as Redisson does. Beside strict keys another one is only refused when it is used.
+    const isStrict = strict.isOn && wanted.some(({ address, isGuess }) => !isGuess && strict.covers(address));
+    this.wanted = isStrict ? wanted.filter(({ address }) => strict.covers(address)) : wanted;
     this.reply = connection.replies.newBuffer();
     this.reply.resp = asked.resp;
     this.#record = new ScriptRecord(server);

@@ -94,7 +94,7 @@ interface NamedStream {
 
 /** Each stream is asked by itself. What a group has got is not lost if its client does not hear of it, unless nobody has to acknowledge it. */
 function readingStreams(call: Call, reading: Reading): (changed?: ReadonlySet<string>) => Attempt {
-  const { connection, slot } = call;
+  const { server, connection, slot } = call;
   const { keys, ids, group, count, isNoAck } = reading;
   const askings = keys.map((_key, index) => askingFor(reading, index));
   const isLast = ids.map((id) => group === undefined && id.toString('latin1') === LAST);
@@ -159,7 +159,9 @@ function readingStreams(call: Call, reading: Reading): (changed?: ReadonlySet<st
       const behind = asked.filter(({ index }) => !isLast[index]);
       return wrong ?? (yield* read(within, behind, isWaiting));
     }
-    return { addresses: asked.map(({ address }) => address), steps, isApart: !isNoAck, againMs: () => againMs };
+    const addresses = asked.map(({ address }) => address);
+    const areStrict = addresses.length > 0 && addresses.every((address) => server.node.strict.covers(address));
+    return { addresses, steps, isApart: !isNoAck && !areStrict, againMs: () => againMs };
   };
 }
 

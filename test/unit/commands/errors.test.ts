@@ -20,6 +20,7 @@ const FAILURES: { readonly [Code in Failure['code']]: readonly Extract<Failure, 
   OutcomeUnknown: [{ code: 'OutcomeUnknown', ...REASON }],
   Refused: [{ code: 'Refused', ...REASON }],
   NotApplicable: [{ code: 'NotApplicable', ...REASON }],
+  Unavailable: [{ code: 'Unavailable', ...REASON }],
   Overloaded: [{ code: 'Overloaded', ...REASON }],
 };
 const ALL: readonly Failure[] = Object.values(FAILURES).flat();

@@ -13,6 +13,7 @@ import { KeyLines } from '../../../cluster/coordinator/leading/key-lines.js';
 import { Turns } from '../../../cluster/coordinator/leading/turns.js';
 import { UnreadTogether } from '../../../cluster/coordinator/leading/unread-together.js';
 import { Routes } from '../../../cluster/coordinator/routes.js';
+import type { StrictKeys } from '../../../cluster/coordinator/strict-keys.js';
 import { TakenKeys } from '../../../cluster/coordinator/transaction/taken-keys.js';
 import { Transactions } from '../../../cluster/coordinator/transaction/transactions.js';
 import type { Failure } from '../../../cluster/failure.js';
@@ -172,6 +173,7 @@ export class ScriptedNode {
       unread: new UnreadTogether(() => coordination),
       takenKeys: new TakenKeys(() => coordination, new FakePeers(peers), membership.self.id),
       transactions: new Transactions(() => coordination),
+      strict: { isOn: false, covers: () => false } as unknown as StrictKeys,
       writes: new WritesUnderWay(replica, 1000),
       clockEntriesMax,
       objectBytesMax: 1_000_000,

@@ -1,0 +1,68 @@
+/** `DYNAMO STRICT` and `DYNAMO FENCE`: how strict keyspaces stand, and the number of a lock's holder. */
+import { decodeObject } from '../../../cluster/version/codec.js';
+import { foldSiblings } from '../../../cluster/version/folded.js';
+import { isLive } from '../../../cluster/version/object.js';
+import type { Server } from '../../server.js';
+import { refusesKey } from '../arguments/key-argument.js';
+import { keyword } from '../arguments/words.js';
+import { type Call, refuse } from '../command.js';
+import { refusesFailure, SYNTAX_ERROR } from '../errors.js';
+
+/** Also fields of `INFO`. The places are those that this node leads. */
+export function strictFields({ node }: Server): (readonly [name: string, value: string | number])[] {
+  const { keyspaces, waitsFor, places, withoutMajority, shortOfVoters, openVotes, epochsBegun } = node.strict.figures();
+  const isTurning = waitsFor !== '' || keyspaces.some(({ isServed }) => !isServed);
+  return [
+    ['state', keyspaces.length === 0 ? 'off' : isTurning ? 'turning' : 'on'],
+    ['partitions_led', places],
+    ['partitions_without_majority', withoutMajority],
+    ['partitions_short_of_voters', shortOfVoters],
+    ['open_votes', openVotes],
+    ['epochs_begun', epochsBegun],
+  ];
+}
+
+export function strict({ server, slot, args }: Call): void {
+  if (args.length === 2) {
+    const { keyspaces, waitsFor } = server.node.strict.figures();
+    const fields = [...strictFields(server), ['waits_for', waitsFor] as const];
+    const { out } = slot;
+    out.map(fields.length + 1);
+    out.bulkText('prefixes');
+    out.array(keyspaces.length);
+    for (const { prefix } of keyspaces) out.bulk(Buffer.from(prefix, 'latin1'));
+    for (const [name, value] of fields) {
+      out.bulkText(name);
+      if (typeof value === 'number') out.integer(value);
+      else out.bulkText(value);
+    }
+    slot.complete();
+  } else if (args.length === 3 && keyword(args[2]) === 'RESET') {
+    void server.node.strict.reset().then((fault) => {
+      if (fault !== undefined) return refuse(server, slot, `ERR ${fault}`);
+      slot.out.ok();
+      slot.complete();
+    });
+  } else {
+    refuse(server, slot, SYNTAX_ERROR);
+  }
+}
+
+/** The number is the counter of the key's last write. Each lead gives counters above all that majorities have seen. */
+export function fence(call: Call): void {
+  const { server, slot, connection, args } = call;
+  if (refusesKey(call, args[2])) return;
+  const address = connection.addressOf(args[2]);
+  if (!server.node.strict.covers(address)) {
+    refuse(server, slot, 'ERR the key is not in a strict keyspace');
+    return;
+  }
+  connection.session.get(address, Buffer.from(args[3]), (value, failure, object) => {
+    if (refusesFailure(server, slot, failure)) return;
+    const nowMs = server.clock.nowMs();
+    const [held] = object === undefined ? [] : foldSiblings(decodeObject(object).siblings, nowMs);
+    if (held !== undefined && isLive(held, nowMs) && held.value.equals(value)) slot.out.integer(held.dot.counter);
+    else slot.out.nullBulk();
+    slot.complete();
+  });
+}
