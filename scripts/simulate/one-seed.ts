@@ -2,6 +2,7 @@ import { simulateCollections } from '../../test/simulation/collections.js';
 import { simulateLeads } from '../../test/simulation/leads.js';
 import { simulateRising } from '../../test/simulation/rising.js';
 import { type SimulationOptions, type SimulationResult, simulate } from '../../test/simulation/simulation.js';
+import { simulateStrict } from '../../test/simulation/strict.js';
 import { SCENES, simulateTransfers } from '../../test/simulation/transfers.js';
 import { TROUBLES, type TroubleKind } from '../../test/simulation/troubles.js';
 
@@ -13,12 +14,14 @@ const SEEDS_A_TRANSFER = 8;
 const SEEDS_A_COLLECTION = 32;
 const SEEDS_OF_LEADS = 4;
 
+const ALONE = { leads: simulateLeads, strict: simulateStrict };
+
 /**
  * All runs of a seed: under faults of every kind, and, unless some were chosen, under short pauses, where reads show the last
  * value. Some seeds also run transactions in one of their scenes, or collections under one kind of trouble.
  */
 export async function runSeed(options: SimulationOptions): Promise<SimulationResult> {
-  if (options.only === 'leads') return runLeads(options);
+  if (options.only !== undefined) return runOnly(ALONE[options.only], options);
   const result = await simulate(options);
   if (result.violations.length > 0 || options.faults !== undefined) return result;
   const { seed } = options;
@@ -38,8 +41,11 @@ export async function runSeed(options: SimulationOptions): Promise<SimulationRes
   };
 }
 
-async function runLeads({ seed, durationMs, print }: SimulationOptions): Promise<SimulationResult> {
-  const { done, ...result } = await simulateLeads({ seed, durationMs, print });
+async function runOnly(
+  run: typeof simulateLeads,
+  { seed, durationMs, print }: SimulationOptions,
+): Promise<SimulationResult> {
+  const { done, ...result } = await run({ seed, durationMs, print });
   return { ...result, seed, simulatedMs: durationMs, summary: `${done} requests took effect` };
 }
 

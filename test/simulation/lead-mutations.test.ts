@@ -8,6 +8,7 @@ import { Leads } from '../../cluster/coordinator/leading/leads.js';
 import { Standings } from '../../cluster/coordinator/leading/standings.js';
 import { isReachable } from '../../cluster/coordinator/target.js';
 import { Peer } from '../../cluster/wire/peer.js';
+import { breaks } from './breaks.js';
 import { BUSY_MS } from './busy.js';
 import { runTrouble, TROUBLES } from './lead-troubles.js';
 import { ROW } from './small-cluster.js';
@@ -20,20 +21,6 @@ const KEY = 'key';
 const SEEDS_MAX = 100;
 /** What no single lead of a key would do. */
 const WRONG = /^(lost|twice|same number|two holders|wrong sum)/;
-
-/** Replaces a method on all nodes until the test ends. */
-function breaks<K extends PropertyKey, T extends Record<K, unknown>>(
-  t: ExecutionContext,
-  prototype: T,
-  name: K,
-  broken: T[K],
-): void {
-  const whole = prototype[name];
-  prototype[name] = broken;
-  t.teardown(() => {
-    prototype[name] = whole;
-  });
-}
 
 /** What is answered to a change of a key whose lead has died. */
 async function afterDeath(): Promise<string> {

@@ -1,0 +1,45 @@
+/** The same comparison where all keys are strict: each command then takes another way. */
+import test from 'ava';
+import { LiveServer } from '../unit/commands/live-server.js';
+import { type AllowedDifference, allowedDifferences } from './allowed-differences.js';
+import { compareOneByOne, comparePipelines } from './compare-random.js';
+import { compareTable } from './compare-table.js';
+import { Comparison } from './comparison.js';
+import { RawConnection } from './raw-connection.js';
+import { RedisProcess } from './redis-process.js';
+
+const RUNS = 40;
+const STRICT = { strict: true, loginDelayMaxMs: 0 };
+
+const redis = await RedisProcess.start();
+const alone = await LiveServer.start(STRICT);
+const clusters = {
+  'four nodes': await LiveServer.startCluster(4, STRICT),
+  'four nodes that have a row for each element': await LiveServer.startCluster(4, STRICT, { smallElementsMax: 0 }),
+};
+
+test.after.always(async () => {
+  await Promise.all([alone, ...Object.values(clusters).flat()].map((server) => server.stop()));
+  await redis.stop();
+});
+
+for (const [name, cluster] of Object.entries(clusters)) {
+  const [first = 0, ...others] = cluster.map(({ port }) => port);
+
+  test.serial(`random commands to ${name}, in turn, are answered as by one Redis`, async (t) => {
+    await t.notThrowsAsync(compareOneByOne(new Comparison(redis.port, first, ...others), { resp: 2, runs: RUNS }));
+  });
+
+  test.serial(`random pipelines to one of ${name} are answered as by Redis`, async (t) => {
+    await t.notThrowsAsync(comparePipelines(new Comparison(redis.port, first), { resp: 3, runs: RUNS }));
+  });
+}
+
+const NO_ONE_STEP: AllowedDifference = {
+  reason: 'a flush can not be a part of a transaction on strict keys, nor can a change of functions',
+  when: /^MULTI|^EXISTS k k2$/,
+  after: /MULTI.*(FLUSHDB|FUNCTION LOAD)/s,
+  even: () => '',
+};
+const model = { open: () => RawConnection.open(redis.port), allowed: [...allowedDifferences, NO_ONE_STEP] };
+compareTable(test, new Comparison(model, alone.port), [2]);
