@@ -8,6 +8,7 @@
  *   npm run chaos -- --pauses                 several nodes at once stand still for a moment; no read may go back in time
  *   npm run chaos -- --elastic                nodes join, leave and are replaced besides
  *   npm run chaos -- --leads                  one thing at a time, while clients move money, append and take locks
+ *   npm run chaos -- --strict                 strict keys under all of that: locks, money, and the checks of one server
  *   npm run chaos -- --minutes 5 --seed 7     the faults and keys of that seed (their timing is the machine's)
  *   npm run chaos -- --keep                   keeps data and logs, and says where they are
  *
@@ -25,10 +26,11 @@ import { reportOf } from './chaos/report.js';
 import { ROLLING } from './chaos/rolling.js';
 import { runChaos } from './chaos/run-chaos.js';
 import { faultsMode } from './chaos/schedule.js';
+import { STRICT } from './chaos/strict.js';
 import { freePorts } from './processes/ports.js';
 
 const MS_A_MINUTE = 60_000;
-const MODES = { elastic: ELASTIC, rolling: ROLLING, pauses: PAUSES, leads: LEADS };
+const MODES = { elastic: ELASTIC, rolling: ROLLING, pauses: PAUSES, leads: LEADS, strict: STRICT };
 const NODES_MIN = 3;
 const NODES_MAX = 16;
 
@@ -42,6 +44,7 @@ function readPlan() {
       rolling: { type: 'boolean', default: false },
       pauses: { type: 'boolean', default: false },
       leads: { type: 'boolean', default: false },
+      strict: { type: 'boolean', default: false },
       'keep-disks': { type: 'boolean', default: false },
       keep: { type: 'boolean', default: false },
     },

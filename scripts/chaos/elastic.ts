@@ -25,7 +25,7 @@ export const CHANGES: Happenings['changes'] = [
   },
 ];
 
-const HAPPENINGS: Happenings = {
+export const HAPPENINGS: Happenings = {
   losses: [EMPTIED, { name: 'replacements', isPossible: () => true, run: replace }],
   changes: CHANGES,
 };

@@ -40,6 +40,7 @@ export async function untilHealed(
   /** What is not healed yet, in words. */
   async function obstacle(ports: readonly number[]): Promise<string | undefined> {
     await Promise.all(ports.map((port) => checkConnected(port, ports.length - 1)));
+    await Promise.all(ports.map(checkVoters));
     // Hints first: what they bring is then compared.
     const hints = await Promise.all(ports.map((port) => hintsAt(port)));
     const hintCount = hints.reduce((sum, count) => sum + count, 0);
@@ -54,6 +55,13 @@ export async function untilHealed(
 async function checkConnected(port: number, peers: number): Promise<void> {
   const connected = await connectedPeers(port);
   if (connected < peers) throw new Error(`port ${port} sees ${connected} of ${peers} others`);
+}
+
+async function checkVoters(port: number): Promise<void> {
+  const fields = await infoFields(port, 'dynamo');
+  const short = fields.get('strict_partitions_short_of_voters');
+  if (fields.get('strict_state') === 'turning') throw new Error(`port ${port} turns keys strict`);
+  if (short !== '0') throw new Error(`port ${port} leads ${short} partitions that are short of voters`);
 }
 
 /** The primaries, as all nodes know them. Rejects if the nodes do not agree, or while partitions are moving. */

@@ -12,13 +12,15 @@ const AWAY_MS_MIN = 200;
 const AWAY_MS_MAX = 4000;
 const BETWEEN_MS_MAX = 2000;
 
+export const ALL_KILLED: Happening = { name: 'starts one after the other', isPossible: () => true, run: killAll };
+
 const HAPPENINGS: readonly Happening[] = [
   ...CHANGES,
   away('kills', kill),
   away('freezes', freeze),
   away('clean stops', stop),
   EMPTIED,
-  { name: 'starts one after the other', isPossible: () => true, run: killAll },
+  ALL_KILLED,
 ];
 
 export const LEADS: Mode = {

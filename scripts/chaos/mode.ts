@@ -14,6 +14,8 @@ export interface Mode {
   readonly readsInOrder?: boolean;
   /** Whether nothing happens that gives a key two leads. Then the clients of `lead-workload.ts` and `twin-workload.ts` work too. */
   readonly hasOneLead?: boolean;
+  /** Whether the clients of `strict-workload.ts` work too. Then the others are few. */
+  readonly isStrict?: boolean;
   /** Does things to the nodes until the time is over and all of it has ended; gives how often each kind was done. */
   readonly disturb: (stage: Stage) => Promise<ReadonlyMap<string, number>>;
 }

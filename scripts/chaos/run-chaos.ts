@@ -7,6 +7,7 @@ import { untilHealed } from './healing.js';
 import { LeadWorkload } from './lead-workload.js';
 import { Ledger } from './ledger.js';
 import type { Mode } from './mode.js';
+import { StrictWorkload } from './strict-workload.js';
 import { TwinWorkload } from './twin-workload.js';
 import { collectionViolations, orderViolations, violationsOf } from './verdict.js';
 import { FLEETING_MS, type Tally, Workload } from './workload.js';
@@ -86,10 +87,11 @@ async function run(
   const violations: string[] = [];
   let done: ReadonlyMap<string, number> = new Map();
   let healedInMs: number | undefined;
-  const ordered = mode.hasOneLead ? new LeadWorkload(fleet.clients, tally, nowMs, prng.fork()) : undefined;
+  const Ordered = mode.isStrict ? StrictWorkload : mode.hasOneLead ? LeadWorkload : undefined;
+  const ordered = Ordered && new Ordered(fleet.clients, tally, nowMs, prng.fork());
   const twins = mode.hasOneLead ? await TwinWorkload.start(fleet, tally, nowMs, folder, prng.fork()) : undefined;
   try {
-    workload.start(ports.length * LANES_A_NODE, mode.mix, prng.fork());
+    workload.start(mode.isStrict ? 1 : ports.length * LANES_A_NODE, mode.mix, prng.fork());
     done = await mode.disturb({ fleet, prng: prng.fork(), nowMs, untilMs, healed, print });
     print('the faults are over');
     const faultsOverMs = nowMs();

@@ -8,12 +8,14 @@ import { reportOf } from '../../scripts/chaos/report.js';
 import { ROLLING } from '../../scripts/chaos/rolling.js';
 import { runChaos } from '../../scripts/chaos/run-chaos.js';
 import { faultsMode } from '../../scripts/chaos/schedule.js';
+import { STRICT } from '../../scripts/chaos/strict.js';
 import { portPairs, temporaryFolder } from './processes.js';
 
 const NODES = 5;
 const MINUTE_MS = 60_000;
 const ROLLING_MS = 30_000;
 const PAUSES_MS = 20_000;
+const STRICT_MS = 30_000;
 const DEADLINE_MS = 1_200_000;
 
 test.serial(
@@ -32,6 +34,10 @@ test.serial('no acknowledged write is lost while nodes join, leave and are repla
 
 test.serial('no read goes back in time while several nodes at once stand still for a moment', (t) =>
   endsWell(t, PAUSES, PAUSES_MS),
+);
+
+test.serial('strict keys behave as on one server amid all faults, and when all nodes are killed at once', (t) =>
+  endsWell(t, STRICT, STRICT_MS),
 );
 
 async function endsWell(t: ExecutionContext, mode: Mode, durationMs: number): Promise<void> {
