@@ -13,6 +13,7 @@ import { medianRun } from './bench/median.js';
 import { type Contender, IDLE_BYTES_MAX, LOADED_BYTES_MAX, warmUpLoads } from './bench/plan.js';
 import { type MemoryResult, memoryTable, type Result, ratioOf, resultTable } from './bench/report.js';
 import { type BuiltRevision, buildRevision, RevisionError } from './bench/revision.js';
+import { strictRivals, strictTable } from './bench/strict.js';
 import { readWishes, USAGE, type Wishes } from './bench/wishes.js';
 import { orUsage } from './processes/command-line.js';
 import { endWith } from './processes/end-with.js';
@@ -110,6 +111,14 @@ async function run(wishes: Wishes): Promise<void> {
     stop();
     removeFolder(folder);
   });
+  if (wishes.isStrict) {
+    const rivals = await strictRivals(folder);
+    stop = () => {
+      for (const rival of rivals) rival.kill();
+    };
+    console.log(await strictTable(rivals, wishes.length).finally(stop));
+    return;
+  }
   if (wishes.revision !== undefined) progress(`building ${wishes.revision}`);
   const revision =
     wishes.revision === undefined ? undefined : await buildRevision(wishes.revision, join(folder, 'revision'));

@@ -6,7 +6,7 @@ import type { Length } from './contest.js';
 import { CLUSTER_LOADS, CONTENDERS, type Contender, GROUPS, LOADS, LONG_LOADS, type Load } from './plan.js';
 
 export const USAGE = `Usage: npm run bench -- [--quick] [--only buffer3,log3,single] [--loads NAMES] [--tests NAMES] [--rounds N]
-                       [--seconds S] [--cluster] [--compare REV] [--json FILE]
+                       [--seconds S] [--cluster] [--strict] [--compare REV] [--json FILE]
   --quick        one round of short runs, in two minutes: shows only that it works
   --only         which clusters to measure (all): three nodes with durability \`buffer\` or \`log\`, or a single node
   --loads        which loads to run, e.g. plain,'-P 16' (all but long values, collections and queues); plain: 50 connections
@@ -19,6 +19,7 @@ export const USAGE = `Usage: npm run bench -- [--quick] [--only buffer3,log3,sin
   --rounds N     how often each is measured, in turn with redis-server; medians are shown (3)
   --seconds S    how long a run takes, about (3)
   --cluster      also with redis-benchmark --cluster; its requests go to the nodes that hold the keys
+  --strict       only SET and GET of strict keys: beside durability fsync, Redis with WAIT, and etcd if that is in the path
   --compare REV  builds this git revision too, and measures it in turn with the present tree and redis-server
   --json FILE    writes all figures to a file too`;
 
@@ -28,6 +29,7 @@ export interface Wishes {
   readonly length: Length;
   /** Shows only that it works: also the warm-up is short. */
   readonly isQuick: boolean;
+  readonly isStrict: boolean;
   /** A git revision to compare with. */
   readonly revision: string | undefined;
   readonly jsonPath: string | undefined;
@@ -50,7 +52,15 @@ export function readWishes(argv: readonly string[]): Wishes | string {
   if (!Number.isInteger(rounds) || rounds < 1 || rounds > 100) return '--rounds: expected 1 to 100';
   if (!(runSeconds >= 0.1 && runSeconds <= 60)) return '--seconds: expected 0.1 to 60';
   const length = { rounds, runSeconds };
-  return { contenders, loads, length, isQuick: values.quick, revision: values.compare, jsonPath: values.json };
+  return {
+    contenders,
+    loads,
+    length,
+    isQuick: values.quick,
+    isStrict: values.strict,
+    revision: values.compare,
+    jsonPath: values.json,
+  };
 }
 
 function loadsNamed(names: readonly string[], all: readonly Load[]): Load[] | string {
@@ -75,6 +85,7 @@ function parse(argv: readonly string[]) {
       options: {
         quick: { type: 'boolean', default: false },
         cluster: { type: 'boolean', default: false },
+        strict: { type: 'boolean', default: false },
         only: { type: 'string' },
         loads: { type: 'string' },
         tests: { type: 'string' },

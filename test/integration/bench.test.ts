@@ -8,10 +8,12 @@ import { contest } from '../../scripts/bench/contest.js';
 import { runLoad } from '../../scripts/bench/load-run.js';
 import { GROUPS, type Load, PLAIN } from '../../scripts/bench/plan.js';
 import { buildRevision, RevisionError } from '../../scripts/bench/revision.js';
+import { strictRivals, strictTable } from '../../scripts/bench/strict.js';
 import { ask } from '../../scripts/processes/ask.js';
 import { startAll } from '../../scripts/processes/local-nodes.js';
 import { freePorts } from '../../scripts/processes/ports.js';
 import { RedisServer } from '../../scripts/processes/redis-server.js';
+import { removeFolder } from '../../scripts/processes/remove-folder.js';
 import { READY_MS, TestCluster } from './processes.js';
 
 const LOAD: Load = { ...PLAIN, name: 'small', tests: ['SET', 'INCR', 'MSET', 'EVAL'], pipeline: 16, keys: 100 };
@@ -78,4 +80,16 @@ test('a revision that git does not know is refused with its name', async (t) => 
     instanceOf: RevisionError,
   });
   t.regex(error?.message ?? '', /'no-such-revision'/);
+});
+
+test('strict keys are measured beside the available kind, and beside Redis with WAIT', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
+  const rivals = await strictRivals(folder);
+  t.teardown(() => {
+    for (const rival of rivals) rival.kill();
+    removeFolder(folder);
+  });
+  const table = await strictTable(rivals, { rounds: 1, runSeconds: 0.2 }, 100);
+  for (const name of ['SET  durability fsync', 'GET  strict yes', 'SET  Redis'])
+    t.regex(table, new RegExp(`^${name}.* \\d+ +\\d+\\.\\d\\d `, 'm'));
 });
