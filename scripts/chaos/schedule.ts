@@ -40,7 +40,11 @@ export interface Happening {
 }
 
 /** A node dies with its disk, and comes back with an empty one. */
-export const EMPTIED: Happening = { name: 'emptied folders', isPossible: () => true, run: emptyFolder };
+export const EMPTIED: Happening = {
+  name: 'emptied folders',
+  isPossible: (stage) => withSeeds(stage).length > 0,
+  run: emptyFolder,
+};
 
 /** Random faults. `emptiesFolders`: whether data folders are emptied too. */
 export function faultsMode(emptiesFolders: boolean): Mode {
@@ -155,8 +159,16 @@ export async function suffer(target: Target, fault: Fault, ms: number, print: (l
   target.suffering = undefined;
 }
 
-async function emptyFolder({ fleet, prng, print, healed }: Stage): Promise<void> {
-  const target = prng.pick(fleet.staying);
+/** Without its folder a node finds the cluster only by those that its options name. They may have left. */
+function withSeeds({ fleet }: Stage): Target[] {
+  const names = ({ process }: Target, other: Target): boolean =>
+    process.start.args.join().includes(`${other.ports.peerPort}`);
+  return fleet.staying.filter((target) => fleet.staying.some((other) => other !== target && names(target, other)));
+}
+
+async function emptyFolder(stage: Stage): Promise<void> {
+  const { prng, print, healed } = stage;
+  const target = prng.pick(withSeeds(stage));
   print(`${target.port}: kill -9, and its data folder is emptied`);
   target.suffering = 'emptied';
   await target.kill();
