@@ -55,8 +55,7 @@ function settingsByPrefix(text: string): Map<string, string> {
 /** The settings of one row that another row does not have. */
 function beyond(row: string, other: string): string {
   const known = new Set(other.split(' '));
-  return row
-    .split(' ')
-    .filter((setting) => !known.has(setting))
-    .join(' ');
+  const settings = row.split(' ').filter((setting) => !known.has(setting));
+  // Only that one is left out of a row.
+  return settings.join(' ') || 'strict=no';
 }

@@ -128,11 +128,12 @@ class Promises {
   /** What is to be installed. */
   epochs(): Map<StrictPlace, Epoch> {
     const epochs = new Map<StrictPlace, Epoch>();
-    for (const [place, { terms: before, open, committed }] of this.#told) {
+    for (const [place, { open, committed }] of this.#told) {
       const found = this.#votersOf(place);
       if (found === undefined) continue;
-      const wish = this.wishes.get(place);
-      const voters = (before?.epoch === wish?.known?.epoch ? wish?.voters : undefined) ?? found;
+      const [before, wish] = [this.#termsOf(place), this.wishes.get(place)];
+      const isAsKnown = before !== undefined && before.epoch === wish?.known?.epoch;
+      const voters = (isAsKnown ? wish.voters : undefined) ?? found;
       const votes = [...open].flatMap((id) => (committed.has(id) ? [] : (this.#votes.get(id) ?? [])));
       epochs.set(place, {
         terms: { epoch: this.#epoch, voters },

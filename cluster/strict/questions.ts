@@ -13,6 +13,7 @@ import type { VersionVector } from '../version/object.js';
 import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
 import { type Codec, FLAG, fieldsOf, listOf, mapOf, maybe, NO_FIELDS, TEXT, U8, U32, U64 } from '../wire/codecs.js';
 import { LISTS_KEPT_MAX } from './limits.js';
+import { PREFIXES, type Prefixes } from './rules.js';
 import {
   nIn,
   partitionIn,
@@ -105,6 +106,8 @@ export interface TurningTold {
   readonly rules: number;
   readonly steps: number;
   readonly hindrance: string;
+  /** The strict prefixes of its own configuration. */
+  readonly configured: Prefixes;
 }
 
 export const NODE_ID: Codec<NodeId> = { write: (to, id) => to.hex(id, 20), read: (from) => from.hex(20) as NodeId };
@@ -228,7 +231,11 @@ export function questionsOf(partitionCount: number) {
     seen: question(10, address, CLOCK),
     /** To a new voter: copy from a majority of the old list. The answer has the places for which that is done. */
     copy: question(11, mapOf(place, terms), places),
-    turning: question(12, NO_FIELDS, fieldsOf<TurningTold>({ rules: U64, steps: U8, hindrance: TEXT })),
+    turning: question(
+      12,
+      NO_FIELDS,
+      fieldsOf<TurningTold>({ rules: U64, steps: U8, hindrance: TEXT, configured: PREFIXES }),
+    ),
   };
 }
 

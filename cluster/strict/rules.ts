@@ -36,11 +36,22 @@ export function prefixesOf(rows: readonly KeyspaceRow[]): Prefixes {
   return tidy(rows.map(({ prefix, n, strict }) => [prefix, strict === true ? n : 0]));
 }
 
-/** `shared`, with what a configuration says otherwise than it did. So a node that knows nothing of a prefix leaves it alone. */
-export function withChanges(shared: Prefixes, before: Prefixes, now: Prefixes): Prefixes {
+/**
+ * `shared`, with what a configuration says otherwise than it did. So a node that knows nothing of a prefix leaves it alone. A prefix stays strict as
+ * long as one of the `others` has it: a single start with an old file must not take that from all.
+ */
+export function withChanges(
+  shared: Prefixes,
+  before: Prefixes,
+  now: Prefixes,
+  others: readonly Prefixes[] = [],
+): Prefixes {
   const changed = new Map(shared);
   for (const prefix of before.keys()) if (!now.has(prefix)) changed.delete(prefix);
   for (const [prefix, n] of now) if (before.get(prefix) !== n) changed.set(prefix, n);
+  for (const [prefix, n] of shared) {
+    if (n > 0 && !changed.get(prefix) && others.some((other) => other.get(prefix))) changed.set(prefix, n);
+  }
   return tidy([...changed]);
 }
 

@@ -176,6 +176,10 @@ export class Strict implements StrictKeys, BackgroundTask {
     const away = membership.nodes().find(({ id }) => !calls.reaches(id));
     if (this.#turning.rules.founded.size === 0) return 'no keyspace is strict';
     if (away !== undefined) return `${away.host}:${away.port} is away: start it, or give it up by CLUSTER FORGET`;
+    this.#node.world.log.warn(
+      {},
+      'DYNAMO STRICT RESET: strict keys get new voters, and acknowledged writes may be missing',
+    );
     await this.#turning.beginAnew();
     return undefined;
   }
@@ -188,7 +192,7 @@ export class Strict implements StrictKeys, BackgroundTask {
       ),
       waitsFor,
       places: this.#epochs.own.size,
-      withoutMajority: this.#epochs.failing.size,
+      withoutMajority: this.#upkeep.withoutMajority(),
       shortOfVoters: this.#upkeep.shortOfVoters(),
       openVotes: [...this.#voting.votes()].length,
       epochsBegun: this.#epochs.begun,

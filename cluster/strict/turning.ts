@@ -58,7 +58,7 @@ export class Turning implements Founding {
   #texts: TextState | undefined;
   /** The configuration, and the one before, until the rules have its changes. */
   #unshared: { readonly before: Prefixes; readonly now: Prefixes } | undefined;
-  #own: TurningTold = { rules: 0, steps: 0, hindrance: '' };
+  #own: Omit<TurningTold, 'configured'> = { rules: 0, steps: 0, hindrance: '' };
 
   /** Throws `MalformedFields`. */
   constructor(
@@ -70,7 +70,7 @@ export class Turning implements Founding {
     const [before, now] = [row === undefined ? NO_PREFIXES : decode(PREFIXES, row), prefixesOf(node.keyspaces.rows())];
     this.#unshared = areSame(before, now) ? undefined : { before, now };
     parts.texts.onHeard(() => this.#read());
-    node.calls.on(node.questions.turning, () => this.#own);
+    node.calls.on(node.questions.turning, () => ({ ...this.#own, configured: now }));
     this.#read();
   }
 
@@ -141,10 +141,19 @@ export class Turning implements Founding {
     const others = [...all].flatMap(([who, told]) => (who === self ? [] : (told ?? [])));
     const isKnown =
       absent === undefined || (id !== 0 && others.length > 0 && others.every(({ rules }) => rules === id));
-    if (this.#unshared !== undefined && isKnown) return this.#shareConfigured(this.#unshared);
+    const { before, now } = this.#unshared ?? {};
+    // And that nobody has a prefix any more.
+    const takesAway = [...(before ?? [])].some(([prefix, n]) => n > 0 && !now?.get(prefix));
+    if (before && now && (takesAway ? absent === undefined : isKnown)) {
+      return this.#shareConfigured(
+        before,
+        now,
+        others.map(({ configured }) => configured),
+      );
+    }
     if (absent !== undefined) {
       await this.parts.texts.hearAll();
-      return `${this.#nameOf(absent)} is away, or of an earlier release`;
+      return `${this.#nameOf(absent)} is away, has not heard of it yet, or is of an earlier release`;
     }
     const steps = Math.min(...Array.from(all.values(), (told) => told?.steps ?? 0));
     if (steps === STEPS.length) {
@@ -192,9 +201,9 @@ export class Turning implements Founding {
     return '';
   }
 
-  async #shareConfigured({ before, now }: { before: Prefixes; now: Prefixes }): Promise<string> {
+  async #shareConfigured(before: Prefixes, now: Prefixes, others: readonly Prefixes[]): Promise<string> {
     const { disk, hybridClock } = this.node;
-    const wanted = withChanges(this.#rules.wanted, before, now);
+    const wanted = withChanges(this.#rules.wanted, before, now, others);
     if (!areSame(wanted, this.#rules.wanted)) {
       await this.#share(changedRules(this.#rules, this.isSettled, wanted, hybridClock.next()));
     }

@@ -68,8 +68,24 @@ export class Upkeep {
       const isThere = ({ id, folder }: Voter): boolean => node.calls.reaches(id) && epoch.installed.get(id) === folder;
       return isSameList(wanted, epoch.terms.voters[0]) && wanted.every(isThere);
     };
-    const strict = node.keyspaces.ns.filter((n) => this.founding.foundedAt(n) > 0);
-    return strict.flatMap((n) => this.led(n)).filter((place) => !isWhole(place)).length;
+    return this.#allLed().filter((place) => !isWhole(place)).length;
+  }
+
+  /** How many of these places have no majority. */
+  withoutMajority(): number {
+    const { epochs, node } = this;
+    const lacks = (place: StrictPlace): boolean => {
+      const epoch = epochs.own.get(place);
+      if (epoch === undefined) return epochs.failing.has(place);
+      const isOther = ({ id, folder }: Voter): boolean => (epoch.installed.get(id) ?? folder) !== folder;
+      const isThere = (voter: Voter): boolean => node.calls.reaches(voter.id) && !isOther(voter);
+      return epoch.terms.voters.some((list) => 2 * list.filter(isThere).length <= list.length);
+    };
+    return this.#allLed().filter(lacks).length;
+  }
+
+  #allLed(): StrictPlace[] {
+    return this.node.keyspaces.ns.flatMap((n) => (this.founding.foundedAt(n) > 0 ? this.led(n) : []));
   }
 
   #look(): void {

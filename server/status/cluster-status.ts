@@ -1,6 +1,6 @@
 /** Makes the result of `cartwheel status` of the replies of the nodes. */
 import { differingKeyspaces, differingUsers } from './differences.js';
-import { DISK_FULL, EXPIRED, faultsOf } from './faults.js';
+import { DISK_FULL, EXPIRED, faultsOf, NO_MAJORITY, TURNING } from './faults.js';
 import { type InfoFields, numberOf, readPairs } from './info-text.js';
 import type { NodeAnswer } from './node-answer.js';
 import type { ClusterStatus, NodeStatus, TransferStatus } from './status-fields.js';
@@ -76,7 +76,13 @@ export function statusOf(
 
 function troublesIn(info: InfoFields): string[] {
   const hasEnded = [...info].some(([name, value]) => /^tls_.*certificate_days_left$/.test(name) && Number(value) < 0);
-  return [...(info.get('store_disk_nearly_full') === '1' ? [DISK_FULL] : []), ...(hasEnded ? [EXPIRED] : [])];
+  const troubles = {
+    [DISK_FULL]: info.get('store_disk_nearly_full') === '1',
+    [EXPIRED]: hasEnded,
+    [NO_MAJORITY]: Number(info.get('strict_partitions_without_majority')) > 0,
+    [TURNING]: info.get('strict_state') === 'turning',
+  };
+  return Object.entries(troubles).flatMap(([trouble, isThere]) => (isThere ? trouble : []));
 }
 
 function withAnswer(node: NodeStatus, answer: NodeAnswer | undefined): NodeStatus {

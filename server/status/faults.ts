@@ -3,10 +3,14 @@ import type { ClusterStatus, NodeStatus } from './status-fields.js';
 
 export const DISK_FULL = 'its disk is nearly full';
 export const EXPIRED = 'its TLS certificate has expired';
+export const NO_MAJORITY = 'it leads strict keys that have no majority';
+export const TURNING = 'it waits for a change of the strict keyspaces';
 
 const REMEDY_OF_TROUBLE: Readonly<Record<string, string>> = {
   [DISK_FULL]: 'It refuses writes that need more room. Free its disk, delete keys, or add a node.',
   [EXPIRED]: 'Replace its certificate files. It reads them without a restart.',
+  [NO_MAJORITY]: 'Start the nodes that are down. If most have lost their data folders: `DYNAMO STRICT RESET`.',
+  [TURNING]: '`DYNAMO STRICT` there says what for.',
 };
 
 type Facts = Omit<ClusterStatus, 'faults'>;

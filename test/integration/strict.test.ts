@@ -65,6 +65,7 @@ test.serial('what can not be strict is refused, with the reason', async (t) => {
   t.is(await client.exists('mutex:a', 'other'), 0);
   await t.throwsAsync(client.config('SET', 'maxmemory-policy', 'allkeys-lru'), { message: /must be noeviction/ });
   await t.throwsAsync(client.call('DYNAMO', 'FENCE', 'other', 'me'), { message: /not in a strict keyspace/ });
+  await t.throwsAsync(client.call('DYNAMO', 'FENCE', 'mutex:list', 'me'), { message: /^WRONGTYPE/ });
 });
 
 test.serial('each holder of a lock gets a higher number, and nobody else gets one', async (t) => {
@@ -147,6 +148,9 @@ test.serial('one node of three may die; without a majority nothing is done, and 
   const down = { message: /^CLUSTERDOWN / };
   for (const ask of [() => client.get(keys[0]), () => client.incr(keys[0]), () => client.flushall()])
     await t.throwsAsync(ask, down);
+  const isTold = async () =>
+    /strict keys that have no majority/.test(`${await client.call('DYNAMO', 'STATUS')}`) || 'not yet';
+  await waitUntil('the status says so', READY_MS, isTold);
   void cluster.node(2).launch();
   await cluster.revive(1);
   await untilAll('on');

@@ -255,7 +255,7 @@ export const STRICT_STORIES = {
   },
 
   'a majority has lost its disks: keys are refused until an operator decides': {
-    told: [REFUSED, undefined, 'kept'],
+    told: [REFUSED, 8, undefined, 'kept'],
     async run() {
       const story = await strictStory({ nodes: 3 });
       const [key, lead, second, third] = story.key();
@@ -265,9 +265,27 @@ export const STRICT_STORIES = {
       await story.emptyDisk(lead, 0);
       await story.emptyDisk(second, 0);
       await story.pass(NOTICED_MS);
-      const told = [await story.tells(lead, 'get', key), await story.end(nodeOf(third).strict.reset())];
+      const lost = story.machines.reduce((sum, machine) => sum + nodeOf(machine).strict.figures().withoutMajority, 0);
+      const told = [await story.tells(lead, 'get', key), lost, await story.end(nodeOf(third).strict.reset())];
       await settle(story);
       return [...told, await story.tells(lead, 'get', key)];
+    },
+  },
+
+  'the operator decides while the emptied nodes still receive their partitions': {
+    told: [],
+    async run() {
+      for (const afterMs of [1_900, 2_000, 2_100]) {
+        const story = await strictStory({ nodes: 3, isElastic: true });
+        for (let at = 0; at < 20; at++) await story.run(story.node(1), 'set', `k${at}`, 'v');
+        await story.pass(100);
+        story.node(3).crash('power');
+        for (const at of [2, 3]) await story.emptyDisk(story.node(at), 0);
+        await story.pass(afterMs);
+        await story.end(nodeOf(story.node(1)).strict.reset());
+        await settle(story);
+      }
+      return [];
     },
   },
 
@@ -338,14 +356,17 @@ export const STRICT_STORIES = {
     },
   },
 
-  'keys stop being strict, and become so again': {
+  'keys stop being strict when no node has them so, and become so again': {
     told: ['1', '2', '3', '4', REFUSED],
     async run() {
       const story = await strictStory({ nodes: 3 });
       const [key, lead, second] = story.key();
       const told = [await story.run(lead, 'incrby', key, '1')];
-      await restartWith(story, second, false);
-      await story.pass(NOTICED_MS);
+      for (const machine of story.machines) {
+        if (!story.machines.every((each) => nodeOf(each).strict.isOn)) return ['not strict, though a node has it so'];
+        await restartWith(story, machine, false);
+        await story.pass(NOTICED_MS);
+      }
       told.push(await story.run(lead, 'incrby', key, '1'), await story.run(second, 'incrby', key, '1'));
       if (story.machines.some((machine) => nodeOf(machine).strict.isOn)) return ['still strict'];
       await restartWith(story, second, true);

@@ -1,6 +1,9 @@
 /** `DYNAMO STRICT` and `DYNAMO FENCE`: how strict keyspaces stand, and the number of a lock's holder. */
+
+import { WRONG_TYPE } from '../../../cluster/coordinator/changes/held.js';
 import { decodeObject } from '../../../cluster/version/codec.js';
 import { foldSiblings } from '../../../cluster/version/folded.js';
+import { COLLECTION, LARGE } from '../../../cluster/version/kinds.js';
 import { isLive } from '../../../cluster/version/object.js';
 import type { Server } from '../../server.js';
 import { refusesKey } from '../arguments/key-argument.js';
@@ -61,7 +64,9 @@ export function fence(call: Call): void {
     if (refusesFailure(server, slot, failure)) return;
     const nowMs = server.clock.nowMs();
     const [held] = object === undefined ? [] : foldSiblings(decodeObject(object).siblings, nowMs);
-    if (held !== undefined && isLive(held, nowMs) && held.value.equals(value)) slot.out.integer(held.dot.counter);
+    const isThere = held !== undefined && isLive(held, nowMs);
+    if (isThere && (held.kind === COLLECTION || held.kind === LARGE)) return refuse(server, slot, WRONG_TYPE);
+    if (isThere && held.value.equals(value)) slot.out.integer(held.dot.counter);
     else slot.out.nullBulk();
     slot.complete();
   });
