@@ -20,8 +20,8 @@ export interface WriteListener {
    * same from all that hold the same; 0: not known.
    */
   written(name: string, version: number): void;
-  /** Any key may have been. */
-  allWritten(): void;
+  /** Any key may have been: databases were flushed or swapped here, or what another node had to tell is lost. */
+  allWritten(cause: 'flush' | 'doubt'): void;
 }
 
 export class Tracking {
@@ -53,10 +53,10 @@ export class Tracking {
       peer.onReachableChange((reachable) => {
         if (this.#listener === undefined) return;
         if (reachable) void this.#ask(peer);
-        else this.#listener.allWritten();
+        else this.#listener.allWritten('doubt');
       });
     });
-    peers.onRemoved(() => this.#listener?.allWritten());
+    peers.onRemoved(() => this.#listener?.allWritten('doubt'));
   }
 
   /** Resolves when `listener` hears of all writes from now on, at any node that can be reached. */
@@ -79,7 +79,7 @@ export class Tracking {
 
   /** Databases were flushed or swapped here. */
   allWritten(): void {
-    this.#listener?.allWritten();
+    this.#listener?.allWritten('flush');
     this.#askers.allWritten();
   }
 
@@ -119,7 +119,7 @@ export class Tracking {
     const answer = await ask(peer, QUERY_KIND.written, Buffer.of(WHAT_IS_NEW));
     const keys = typeof answer === 'string' ? undefined : readNews(answer);
     if (keys === undefined) {
-      if (!isBeginning) this.#listener?.allWritten();
+      if (!isBeginning) this.#listener?.allWritten('doubt');
       return;
     }
     for (const [name, version] of keys) this.#listener?.written(name, version);

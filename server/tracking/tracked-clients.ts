@@ -157,10 +157,11 @@ export class TrackedClients implements WriteListener {
     }
   }
 
-  allWritten(): void {
+  allWritten(cause: 'flush' | 'doubt'): void {
     for (const hearer of this.#hearers) hearer(undefined);
     const change = ++this.#changes;
-    this.#keys.clear();
+    // node-redis keeps a reply that comes together with this message. It must still hear of the next write of that key.
+    if (cause === 'flush') this.#keys.clear();
     for (const tracker of this.#trackers) tracker.allChanged(change);
   }
 

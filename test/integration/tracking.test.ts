@@ -130,3 +130,19 @@ test('with BCAST a client hears of all keys that begin so, wherever they are wri
   await Promise.all([hears('user:1'), hears('cart:1')]);
   t.false(heard.has('other:1'));
 });
+
+test('a client that was told to drop all because a node has died still hears of the keys that it had read', async (t) => {
+  const cluster = await open(t);
+  const [reader, subscriber, writer] = [0, 0, 1].map((index) => connect(t, cluster.node(index).port, 2));
+  const heard: string[] = [];
+  subscriber.on('message', (_channel, keys) => heard.push(`${keys}`));
+  const id = await subscriber.client('ID');
+  await subscriber.subscribe('__redis__:invalidate');
+  await reader.call('CLIENT', 'TRACKING', 'ON', 'REDIRECT', String(id));
+  await reader.get('key');
+  await cluster.node(2).kill();
+  await waitUntil('all is to be dropped', SEEN_MS, async () => heard.includes('') || 'not yet');
+  await writer.set('key', 'value');
+  await waitUntil('the key is named', SEEN_MS, async () => heard.includes('key') || 'not yet');
+  t.pass();
+});
