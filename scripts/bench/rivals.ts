@@ -41,7 +41,13 @@ export async function cartwheelRival(name: string, nodeArgs: readonly string[], 
   return {
     name,
     pids: () => nodes.map(({ pid }) => pid),
-    ready: () => startAll(nodes, READY_MS),
+    async ready() {
+      await startAll(nodes, READY_MS);
+      for (const { port } of nodes) {
+        const isServed = async () => (await infoFields(port, 'dynamo')).get('strict_state') !== 'turning' || 'not yet';
+        await waitUntil('keys are served', READY_MS, isServed);
+      }
+    },
     open: () => respClient(nodes[0].port, '', ''),
     kill() {
       for (const node of nodes) node.signal('SIGKILL');

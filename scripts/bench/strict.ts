@@ -12,11 +12,11 @@ const VALUE = 'x'.repeat(PLAIN.valueBytes);
 const TESTS = ['set', 'get'] as const;
 
 /** The first is what ratios are of. */
-export async function strictRivals(folder: string): Promise<Rival[]> {
+export async function strictRivals(folder: string, nodeArgs: readonly string[] = []): Promise<Rival[]> {
   const etcd = await etcdRival(folder);
   return [
-    await cartwheelRival('durability fsync', ['--durability', 'fsync'], folder),
-    await cartwheelRival('strict yes', ['--strict', 'yes'], folder),
+    await cartwheelRival('durability fsync', [...nodeArgs, '--durability', 'fsync'], folder),
+    await cartwheelRival('strict yes', [...nodeArgs, '--strict', 'yes'], folder),
     await redisRival(folder),
     ...(etcd === undefined ? [] : [etcd]),
   ];

@@ -14,7 +14,7 @@ import { startAll } from '../../scripts/processes/local-nodes.js';
 import { freePorts } from '../../scripts/processes/ports.js';
 import { RedisServer } from '../../scripts/processes/redis-server.js';
 import { removeFolder } from '../../scripts/processes/remove-folder.js';
-import { READY_MS, TestCluster } from './processes.js';
+import { PATIENT, READY_MS, TestCluster } from './processes.js';
 
 const LOAD: Load = { ...PLAIN, name: 'small', tests: ['SET', 'INCR', 'MSET', 'EVAL'], pipeline: 16, keys: 100 };
 const ALONE = ['--n', '1', '--r', '1', '--w', '1'];
@@ -84,7 +84,7 @@ test('a revision that git does not know is refused with its name', async (t) => 
 
 test('strict keys are measured beside the available kind, and beside Redis with WAIT', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
-  const rivals = await strictRivals(folder);
+  const rivals = await strictRivals(folder, PATIENT);
   t.teardown(() => {
     for (const rival of rivals) rival.kill();
     removeFolder(folder);

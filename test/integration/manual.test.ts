@@ -1,8 +1,10 @@
 /** What the manual has people type: each block of it runs as it stands there, beside three nodes. */
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import test from 'ava';
+import { infoFields } from '../../scripts/processes/ask.js';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/processes/node-start.js';
-import { runProgram, TestCluster, temporaryFolder } from './processes.js';
+import { waitUntil } from '../../scripts/processes/wait.js';
+import { READY_MS, runProgram, TestCluster, temporaryFolder } from './processes.js';
 
 const PAGES = [
   'README.md',
@@ -24,13 +26,20 @@ const blocks = PAGES.flatMap((page) =>
 );
 
 test('each command in the manual does what it says', async (t) => {
-  const cluster = await TestCluster.start();
+  const cluster = await TestCluster.start({ args: ['--keyspace', 'lock: strict=yes'] });
   const folder = temporaryFolder();
   t.teardown(async () => {
     await cluster.close();
     rmSync(folder, { recursive: true });
   });
   t.true(blocks.length >= 5);
+  for (const port of cluster.ports) {
+    await waitUntil(
+      'locks are strict',
+      READY_MS,
+      async () => (await infoFields(port, 'dynamo')).get('strict_state') === 'on' || 'not yet',
+    );
+  }
   const [first = 0, second = 0, third = 0] = cluster.ports;
   const program = [process.execPath, ...nodeFlags(), NODE_PROGRAM].map((word) => `'${word}'`);
   // Without -e, redis-cli tells errors as it tells answers.
