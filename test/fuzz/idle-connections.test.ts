@@ -1,4 +1,5 @@
 import test from 'ava';
+import { Redis } from 'ioredis';
 import { openFilesMax, openIdle } from '../../scripts/growth/idle.js';
 import { ask } from '../../scripts/processes/ask.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
@@ -25,6 +26,9 @@ test('ten thousand idle clients take less than 200 MiB, others are served, and o
   if (pid === undefined) return t.fail('the node does not run');
   const guard = await Guard.open(port, new Prng(1), 'guard');
   const watched = guard.run();
+  const asker = new Redis(port, '127.0.0.1');
+  t.teardown(() => asker.disconnect());
+  await asker.ping();
   // What a node allocates once for its first clients is not theirs.
   const bare = descriptorsOf(pid);
   const first = await openIdle(port, AT_ONCE);
@@ -34,13 +38,14 @@ test('ten thousand idle clients take less than 200 MiB, others are served, and o
     return more >= AT_ONCE || `${more} descriptors more`;
   });
   const before = { memory: memoryOf(pid).rss, descriptors: descriptorsOf(pid) };
-  const idle = [...first, ...(await openIdle(port, wanted - AT_ONCE))];
+  const idle = [...first, ...(await openIdle(port, wanted - AT_ONCE - 1))];
   t.teardown(() => {
     for (const socket of idle) socket.destroy();
   });
-  await waitUntil('all are connected', DEADLINE_MS, () => {
-    const more = descriptorsOf(pid) - before.descriptors;
-    return more >= wanted - AT_ONCE || `${more} descriptors more`;
+  // Not by descriptors: the node may have closed files since.
+  await waitUntil('all are connected', DEADLINE_MS, async () => {
+    const count = Number(/connected_clients:(\d+)/.exec(await asker.info('clients'))?.[1]);
+    return count > wanted || `${count} clients`;
   });
   await waitUntil('one too many is told so', DEADLINE_MS, () =>
     ask(port, 'PING').then(
