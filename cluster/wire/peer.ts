@@ -344,7 +344,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
     this.reachableCallbacks.push(callback);
   }
 
-  get isOnTrial(): boolean {
+  isOnTrial(): boolean {
     return this.reachability.onTrial;
   }
 

@@ -118,8 +118,10 @@ function finds<K extends PropertyKey, T extends Record<K, unknown>>(
     if (trouble === undefined) return t.fail(`there is no trouble ${when}`);
     breaks(t, prototype, name, broken);
     if (alsoBroken.includes('who is out is refused')) breaks(t, InboundRequests.prototype, 'refusesLead', () => false);
-    if (alsoBroken.includes('who is out is told on the first link'))
+    if (alsoBroken.includes('who is out is told on the first link')) {
       breaks(t, Peer.prototype, 'onTrial', () => undefined);
+      breaks(t, Peer.prototype, 'isOnTrial', () => false);
+    }
     const first = seed ?? trouble.seed ?? 1;
     let violations: readonly string[] = [];
     for (let next = first; next < first + SEEDS_MAX && violations.length === 0; next++) {
@@ -162,7 +164,7 @@ finds(
 
 finds(
   'nodes that take what a lead writes that is out are found out',
-  'while one node after the other stands still until others have taken its place',
+  'while nodes that stand still get an instant of the processor now and then',
   InboundRequests.prototype,
   'refusesLead',
   () => false,

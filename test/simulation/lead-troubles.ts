@@ -125,6 +125,7 @@ export const TROUBLES: Readonly<Record<string, Trouble>> = {
     seed: 2005,
     mayFail: true,
     async happens(story) {
+      story.small.hasInstants = true;
       for (const at of [1, 2, 3]) {
         story.node(at).freeze(1.5 * SECOND_MS * 1_000);
         await story.pass(3 * SECOND_MS);

@@ -49,6 +49,8 @@ export class SmallCluster {
   readonly cluster: Cluster;
   /** What must not happen and has, each in words. */
   readonly violations: string[] = [];
+  /** Whether a node that stands still gets an instant of the processor for each request, without seeing the time pass. */
+  hasInstants = false;
   #untilUs = Number.POSITIVE_INFINITY;
   /** How many requests are under way. */
   #asked = 0;
@@ -144,7 +146,7 @@ export class SmallCluster {
     };
     const arrive = (): void => send(node.openSession(), end);
     // A process that stands still reads no requests. One that did would not notice how long it has stood still.
-    if (life.frozenUntilUs > this.scheduler.nowUs) this.scheduler.after(0, life, arrive);
+    if (life.frozenUntilUs > this.scheduler.nowUs && !this.hasInstants) this.scheduler.after(0, life, arrive);
     else arrive();
     look();
     return true;

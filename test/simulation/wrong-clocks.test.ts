@@ -17,7 +17,9 @@ import { Trace } from './trace.js';
 
 const FIRST_SEED = 8_000;
 const SEEDS = 12;
-const SEEDS_MAX = 200;
+/** About one in three hundred shows it. Each change of the timing moves that. */
+const SHOWING_SEED = 8_215;
+const SEEDS_MAX = 2_000;
 const DURATION_MS = 5_000;
 const HOUR_MS = 3_600_000;
 const YEAR_MS = 365 * 24 * HOUR_MS;
@@ -46,7 +48,7 @@ test.serial('nodes that do not follow the time of others are found to hide write
   t.teardown(() => {
     HybridClock.prototype.follow = follow;
   });
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS_MAX; seed++) {
+  for (let seed = SHOWING_SEED; seed < SHOWING_SEED + SEEDS_MAX; seed++) {
     const { violations } = await simulateRising({ seed, durationMs: DURATION_MS, wrongClocks: true });
     if (violations.length === 0) continue;
     t.regex(violations[0] ?? '', /^wrong order/);

@@ -314,7 +314,7 @@ export class Leads implements KnowsLeads {
 
   /** Directly, or through somebody else. Who is in and has no link that counts yet is so too: it may lead in this node's place. */
   #isInReach(peer: Peer): boolean {
-    const isAwaited = (peer.version() === undefined || peer.isOnTrial) && this.#standings.isIn(peer.id);
+    const isAwaited = (peer.version() === undefined || peer.isOnTrial()) && this.#standings.isIn(peer.id);
     return peer.reachable() || this.via(peer.id) !== undefined || isAwaited;
   }
 
@@ -377,7 +377,7 @@ export class Leads implements KnowsLeads {
     // It may have come in while its link was on trial. Nobody else tells it that it is out again.
     for (const id of changed) {
       const peer = this.#around.others.get(id);
-      if (peer?.isOnTrial === true && this.isOut(id)) void this.#tell(peer);
+      if (peer?.isOnTrial() === true && this.isOut(id)) void this.#tell(peer);
     }
     if (!this.#standings.isIn(this.#around.self) && this.#timer !== undefined) {
       this.#ledByOthers();

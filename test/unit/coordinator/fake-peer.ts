@@ -239,6 +239,10 @@ export class FakePeer {
     this.#reachableCallbacks.push(callback);
   }
 
+  isOnTrial(): boolean {
+    return this.#isTried && !this.reachable();
+  }
+
   onTrial(callback: () => void): void {
     this.#trialCallbacks.push(callback);
   }
