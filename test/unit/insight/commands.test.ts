@@ -12,8 +12,8 @@ import { LiveServer } from '../commands/live-server.js';
 
 const SEEN_MS = 120_000;
 
-async function start(t: ExecutionContext) {
-  const lives = await LiveServer.startCluster(3);
+async function start(t: ExecutionContext, options = {}) {
+  const lives = await LiveServer.startCluster(3, options);
   const clients: Redis[] = [];
   t.teardown(async () => {
     for (const client of clients) client.disconnect();
@@ -46,7 +46,8 @@ function shows(client: Redis, words: string, rows: readonly string[]): Promise<v
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, at) => String(at));
 
 test.serial('BIGKEYS tells the biggest and the longest keys, and follows what becomes of them', async (t) => {
-  const { connect } = await start(t);
+  // One node tells of each key. It has to have what was acknowledged.
+  const { connect } = await start(t, { w: 3 });
   const client = connect(0);
   for (const part of numbers(35)) await client.mset(numbers(100).flatMap((key) => [`${part} ${key}`, 'x']));
   await client.set(Buffer.from('big\xff', 'latin1'), 'x'.repeat(900_000));
