@@ -12,6 +12,8 @@ const IDLE_WANTED = 10_000;
 /** What this process and the node have open beside the connections. */
 const SPARE_DESCRIPTORS = 300;
 const AT_ONCE = 100;
+/** The guard, and the client that asks for `INFO`. */
+const OTHER_CLIENTS = 2;
 const BYTES_EACH_MAX = (200 * 1024 * 1024) / IDLE_WANTED;
 const MB = 1024 * 1024;
 const DEADLINE_MS = 120_000;
@@ -28,25 +30,22 @@ test('ten thousand idle clients take less than 200 MiB, others are served, and o
   const watched = guard.run();
   const asker = new Redis(port, '127.0.0.1');
   t.teardown(() => asker.disconnect());
-  await asker.ping();
+  // The system connects them; a node with much to do accepts them later. Its descriptors do not tell when: it also
+  // closes files, and connections of those that waited for its start.
+  const accepted = (idleCount: number): Promise<void> =>
+    waitUntil(`${idleCount} are accepted`, DEADLINE_MS, async () => {
+      const count = Number(/connected_clients:(\d+)/.exec(await asker.info('clients'))?.[1]);
+      return count >= idleCount + OTHER_CLIENTS || `${count} clients`;
+    });
   // What a node allocates once for its first clients is not theirs.
-  const bare = descriptorsOf(pid);
   const first = await openIdle(port, AT_ONCE);
-  // The system has connected them; a node with much to do accepts them later.
-  await waitUntil('the first are accepted', DEADLINE_MS, () => {
-    const more = descriptorsOf(pid) - bare;
-    return more >= AT_ONCE || `${more} descriptors more`;
-  });
+  await accepted(AT_ONCE);
   const before = { memory: memoryOf(pid).rss, descriptors: descriptorsOf(pid) };
   const idle = [...first, ...(await openIdle(port, wanted - AT_ONCE - 1))];
   t.teardown(() => {
     for (const socket of idle) socket.destroy();
   });
-  // Not by descriptors: the node may have closed files since.
-  await waitUntil('all are connected', DEADLINE_MS, async () => {
-    const count = Number(/connected_clients:(\d+)/.exec(await asker.info('clients'))?.[1]);
-    return count > wanted || `${count} clients`;
-  });
+  await accepted(idle.length);
   await waitUntil('one too many is told so', DEADLINE_MS, () =>
     ask(port, 'PING').then(
       () => 'it was served',
