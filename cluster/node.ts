@@ -187,6 +187,7 @@ export class ClusterNode {
   static async open(machine: World, store: Store, options: NodeOptions): Promise<ClusterNode> {
     const node = new ClusterNode(await recall(machine, store, options), store, options);
     await node.replica.recallCounts();
+    await node.#coordination.turns.kept.recall(store);
     await node.settling.prepare();
     await node.transfer?.prepare();
     if (options.listen !== undefined) await node.#service.listen(options.listen);
@@ -620,6 +621,7 @@ export class ClusterNode {
     this.peers.stop();
     const texts = [this.libraries, this.users, this.configuredUsers, this.following];
     await Promise.all([this.replica, ...texts, ...this.#tasks].map((part) => part.stop()));
+    await this.#coordination.turns.kept.save(this.#store);
     await this.replica.close();
     await this.#identity.close(this.hybridClock.furthest, this.replica.keptCounts());
   }

@@ -16,6 +16,7 @@ import type { ActorId } from '../version/actor.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { covers, type Dot, hasSeen, type VersionVector } from '../version/object.js';
 import { isHidden, waits } from '../version/rows-ahead.js';
+import type { ChangedRows } from './changed-rows.js';
 import type { KeptCount } from './kept-counts.js';
 import { KEPT_COLLECTIONS_MAX, KEPT_ROWS_MIN } from './limits.js';
 import { isPlain, NotedRuns } from './runs.js';
@@ -34,8 +35,6 @@ export interface HiddenRows {
   readonly bytes: number;
 }
 
-/** More rows are not remembered one by one. */
-const CHANGED_MAX = 10_000;
 const UNCOUNTED = 0;
 const COUNTING = 1;
 const COUNTED = 2;
@@ -80,8 +79,9 @@ class Collection implements Span {
   /** How often the database had been flushed when the warm-up began to look. */
   flushes: number;
   readonly reads = new Set<CollectionRead>();
-  /** Gets the names of the rows that change. */
-  changed: Set<string> | undefined;
+  /** These get the names of the rows that change: one for commands, and one for who opens the collection ahead of them. */
+  changed: ChangedRows | undefined;
+  changedAhead: ChangedRows | undefined;
   /** The living rows that were written or found since the start, and their bytes. */
   weighed = 0;
   weighedBytes = 0;
@@ -295,14 +295,18 @@ export class Collections {
     return this.#collections[owner.partition]?.get(owner.name);
   }
 
-  /** From now on `names` gets the rows that change, instead of what was given before. */
-  follow(owner: Address, names: Set<string>): void {
-    this.#collectionOf(owner.partition, owner).changed = names;
+  /** From now on `names` gets the rows that change, instead of what was given before with the same `isAhead`. */
+  follow(owner: Address, names: ChangedRows, isAhead: boolean): void {
+    const collection = this.#collectionOf(owner.partition, owner);
+    if (collection.changedAhead === names) collection.changedAhead = undefined;
+    if (isAhead) collection.changedAhead = names;
+    else collection.changed = names;
   }
 
   /** Whether `names` has all rows that have changed since `follow`. */
-  isFollowed(owner: Address, names: ReadonlySet<string>): boolean {
-    return this.#collections[owner.partition]?.get(owner.name)?.changed === names;
+  isFollowed(owner: Address, names: ChangedRows): boolean {
+    const collection = this.#collections[owner.partition]?.get(owner.name);
+    return collection?.changed === names || collection?.changedAhead === names;
   }
 
   /** HOT PATH of elements. One has come to life (1), or has died (-1). `fingerprint`: of its version, which was written as `dot`. `more`: see `Counted`. */
@@ -325,8 +329,8 @@ export class Collections {
       if (ahead?.dot.counter === dot.counter && ahead.dot.actor === dot.actor) ahead.tally.add(change, term, more);
     } else {
       if (shown !== all) shown.add(change, term, more);
-      collection.changed?.add(elementName(element));
-      if ((collection.changed?.size ?? 0) > CHANGED_MAX) collection.changed = undefined;
+      if (collection.changed?.takes(elementName(element)) === false) collection.changed = undefined;
+      if (collection.changedAhead?.takes(elementName(element)) === false) collection.changedAhead = undefined;
     }
     if (change === -1 && shown.count(flushes) === 0) {
       this.#emptied.set(nameOf(owner), new Address(element.partition, owner.db, owner.key));
@@ -359,7 +363,7 @@ export class Collections {
   flushed(db: number): void {
     this.#flushes[db] = (this.#flushes[db] ?? 0) + 1;
     for (const collections of this.#collections) {
-      for (const collection of collections?.values() ?? []) collection.changed = undefined;
+      for (const collection of collections?.values() ?? []) collection.changed = collection.changedAhead = undefined;
     }
   }
 

@@ -9,10 +9,12 @@
  * It has a *cursor*. `seek…` puts it before a record, or behind the last one; all else happens there.
  */
 import { countFirst } from '../count-first.js';
+import { MalformedFields } from '../wire/byte-fields.js';
 import type { Records } from './records.js';
 
 const PAIRS_MAX = 512;
-const BLOCK_BYTES = 2 * PAIRS_MAX * Float64Array.BYTES_PER_ELEMENT;
+const PAIR_BYTES = 2 * Float64Array.BYTES_PER_ELEMENT;
+const BLOCK_BYTES = PAIRS_MAX * PAIR_BYTES;
 
 interface Block {
   readonly pairs: Float64Array;
@@ -154,6 +156,22 @@ export class Order {
       for (; at < count && values.length < most; at++) values.push(this.records.value(pairs[2 * at + 1]));
     }
     return values;
+  }
+
+  /** All that it has, for `restore` on the same kind of machine. Nothing may change meanwhile. */
+  *parts(): Generator<Buffer, void> {
+    for (const { pairs, count } of this.#blocks) if (count > 0) yield Buffer.from(pairs.buffer, 0, count * PAIR_BYTES);
+  }
+
+  /** Takes the next of the parts that another order gave. This one was empty before the first. Throws `MalformedFields`. */
+  restore(part: Buffer): void {
+    const count = part.length / PAIR_BYTES;
+    if (!Number.isInteger(count) || count === 0 || count > PAIRS_MAX) throw new MalformedFields('this is no block');
+    const block = { ...newBlock(), count };
+    new Uint8Array(block.pairs.buffer).set(part);
+    this.#blocks[this.size === 0 ? 0 : this.#blocks.length] = block;
+    this.size += count;
+    this.#sums = undefined;
   }
 
   #compare(pairs: Float64Array, at: number, key: number, name: string): number {

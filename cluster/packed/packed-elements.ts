@@ -1,10 +1,14 @@
 /** HOT PATH. The elements of a long collection: an ordered, counted map whose memory is outside V8's heap. */
 import type { Element } from '../version/collection.js';
+import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
 import { Order } from './order.js';
 import { Records } from './records.js';
 
 /** Up to so many elements are kept as objects. Those take several times the memory, but are sooner made and read. */
 export const UNPACKED_MAX = 1024;
+
+/** Of what `pieces` gives. To be raised whenever records, orders or the keys of these change: older pieces are then not used. */
+export const PIECES_FORMAT = 1;
 
 export class PackedElements {
   readonly records = new Records();
@@ -68,6 +72,35 @@ export class PackedElements {
   /** From this rank of `order` on, or back from it. None may be written meanwhile. */
   from(rank: number, isBack = false): Generator<Element, void> {
     return this.order.from(rank, isBack, (place) => this.records.element(place));
+  }
+
+  /**
+   * All that it has, in pieces of about so many bytes. Nothing may change meanwhile.
+   *
+   * ```
+   *   piece:  parts        part:  whose u8 (0 records, 1 order, 2 by value) | length u32 | bytes
+   * ```
+   */
+  *pieces(bytes: number): Generator<Buffer, void> {
+    let piece = new FieldWriter(2 * bytes);
+    for (const [whose, owner] of [this.records, this.order, this.byValue].entries()) {
+      for (const part of owner.parts()) {
+        if (piece.u8(whose).bytes(part).length < bytes) continue;
+        yield piece.finish();
+        piece = new FieldWriter(2 * bytes);
+      }
+    }
+    if (piece.length > 0) yield piece.finish();
+  }
+
+  /** Takes the next of the pieces of other elements with the same keys. These were empty before the first. Throws `MalformedFields`. */
+  restore(piece: Buffer): void {
+    for (const reader = new FieldReader(piece); !reader.isAtEnd(); ) {
+      const whose = reader.u8();
+      if (whose > 2) throw new MalformedFields('a part is of nobody');
+      if (whose === 0) this.records.restore(reader.part());
+      else (whose === 1 ? this.order : this.byValue).restore(reader.bytes());
+    }
   }
 
   #leaveValues(place: number, name: string): void {

@@ -10,6 +10,7 @@ import { BufferView } from '../buffer-view.js';
 import type { ActorId } from '../version/actor.js';
 import type { Element } from '../version/collection.js';
 import { decodeSums, encodeSums } from '../version/sums.js';
+import { type FieldReader, FieldWriter, MalformedFields, readEach } from '../wire/byte-fields.js';
 
 const SLAB_BYTES = 32 * 1024;
 /** A longer record has a slab of its own. */
@@ -20,6 +21,9 @@ const IS_DROPPED = 1;
 const HAS_EXPIRY = 2;
 const HAS_SUMS = 4;
 const DOUBLE_BYTES = 8;
+/** The first byte of a part. */
+const OF_ALL = 0;
+const OF_SLAB = 1;
 const NOTHING = Buffer.alloc(0);
 
 interface Slab {
@@ -120,6 +124,38 @@ export class Records {
     if (slab.live > 0 && !isWasteful) return;
     if (slab.live > 0) this.#evacuate(number, moved);
     this.#free(number);
+  }
+
+  /** All that it has, for `restore`. Nothing may change meanwhile. */
+  *parts(): Generator<Buffer, void> {
+    const first = new FieldWriter()
+      .u8(OF_ALL)
+      .u32(this.#last + 1)
+      .u32(this.#actors.length);
+    for (const actor of this.#actors) first.text(actor);
+    yield first.finish();
+    for (const { bytes, used, live } of this.#slabs) {
+      yield new FieldWriter(used + 16).u8(OF_SLAB).u32(bytes.length).u32(live).bytes(bytes.subarray(0, used)).finish();
+    }
+  }
+
+  /** Takes the next of the parts that other records gave. These were empty before the first. Throws `MalformedFields`. */
+  restore(part: FieldReader): void {
+    if (part.u8() === OF_ALL) {
+      this.#last = part.u32() - 1;
+      for (const actor of readEach(part, () => part.text())) this.#numberOf(actor as ActorId);
+      return;
+    }
+    const [size, live, filled] = [part.u32(), part.u32(), part.bytes()];
+    if (filled.length > size || live > filled.length) throw new MalformedFields('a slab has more than fits');
+    if (size === 0) {
+      this.#freeSlabs.push(this.#slabs.push(NO_SLAB) - 1);
+      return;
+    }
+    const bytes = Buffer.allocUnsafeSlow(size);
+    this.#slabs.push({ bytes, memory: bytes.buffer, used: filled.copy(bytes), live });
+    this.bytes += size;
+    this.#liveBytes += live;
   }
 
   #evacuate(number: number, moved: (to: number) => void): void {

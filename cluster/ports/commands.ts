@@ -1,4 +1,5 @@
 /** What the server runs on one key, at the node that coordinates it: commands of collections, and others that compute a value. */
+import type { PackedElements } from '../packed/packed-elements.js';
 import type { CollectionType, Element } from '../version/collection.js';
 import type { FoldedSibling } from '../version/counter-fold.js';
 import type { Written } from '../version/encoded.js';
@@ -89,6 +90,10 @@ export interface OpenKey {
    * know which elements that needs (`OpenWith.namesIn`).
    */
   lacks(gap: Gap | undefined): void;
+  /** Of a hash, a set or a sorted set: its elements as they are in memory. Whoever restores others into an empty one gives it these. */
+  packed(): PackedElements | undefined;
+  /** Whether a command has run that may look at any of its elements. */
+  readonly isUsedWhole: boolean;
   /** The next commands run at another time. */
   goOn(held: KeyHeld): void;
   /** All that is in it, in the order of its type. */

@@ -2,6 +2,7 @@
  * The elements of collections that a replica holds, in their order and counted: rows of the store, and those in memory that it lacks so far.
  */
 
+import type { ChangedRows } from '../census/changed-rows.js';
 import { type Collections, type Extent, type HiddenRows, termOf } from '../census/collections.js';
 import { isPlain, moreIn } from '../census/runs.js';
 import type { Summary } from '../census/tally.js';
@@ -160,13 +161,13 @@ export class Elements {
     return this.#parts.collections.extent(owner, flushedUpTo);
   }
 
-  /** From now on `names` gets the rows of the collection that change here, instead of what was given before. */
-  follow(owner: Address, names: Set<string>): void {
-    this.#parts.collections.follow(owner, names);
+  /** From now on `names` gets the rows of the collection that change here, instead of what was given before with the same `isAhead`. */
+  follow(owner: Address, names: ChangedRows, isAhead = false): void {
+    this.#parts.collections.follow(owner, names, isAhead);
   }
 
   /** Whether `names` has all rows that have changed since `follow`. */
-  isFollowed(owner: Address, names: ReadonlySet<string>): boolean {
+  isFollowed(owner: Address, names: ChangedRows): boolean {
     return this.#parts.collections.isFollowed(owner, names);
   }
 

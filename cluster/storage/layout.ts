@@ -50,6 +50,7 @@ export const STORAGE_KIND = {
   tree: 7,
   expiry: 8,
   strict: 9,
+  packed: 10,
 } as const;
 
 export type StorageKind = (typeof STORAGE_KIND)[keyof typeof STORAGE_KIND];

@@ -8,7 +8,7 @@ import { PackedElements, UNPACKED_MAX } from '../../cluster/packed/packed-elemen
 import { sipHash39 } from '../../cluster/scan/sip-hash.js';
 import type { Element } from '../../cluster/version/collection.js';
 
-/** Part of the order. Another key would make running scans miss elements. */
+/** Part of the order. Another key would make running scans miss elements, and needs another `PIECES_FORMAT`. */
 const KEY = Buffer.from('cartwheel fields', 'latin1');
 
 interface Placed {
@@ -55,7 +55,7 @@ export class ByName {
 
   put(element: Element): void {
     if (this.packed !== undefined) this.packed.put(element);
-    else if (this.#few.set(element.name, element).size > UNPACKED_MAX) this.#pack();
+    else if (this.#few.set(element.name, element).size > UNPACKED_MAX) this.pack();
   }
 
   delete(name: string): void {
@@ -94,6 +94,14 @@ export class ByName {
     return { names, next: 0 };
   }
 
+  /** The elements are packed from now on, however few they are. */
+  pack(): PackedElements {
+    this.packed ??= new PackedElements(hashOf, this.keyOfValue);
+    for (const element of this.#few.values()) this.packed.put(element);
+    this.#few.clear();
+    return this.packed;
+  }
+
   #placedBehind(cursor: number): Iterable<Placed> {
     if (this.packed === undefined) {
       const placed = Array.from(this.#few.keys(), (name) => ({ hash: hashOf(name), name }));
@@ -102,12 +110,6 @@ export class ByName {
     const { order, records } = this.packed;
     order.seekBy((hash) => hash <= cursor);
     return order.from(order.rank, false, (place, hash) => ({ hash, name: records.name(place) }));
-  }
-
-  #pack(): void {
-    this.packed = new PackedElements(hashOf, this.keyOfValue);
-    for (const element of this.#few.values()) this.packed.put(element);
-    this.#few.clear();
   }
 }
 

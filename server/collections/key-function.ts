@@ -6,6 +6,7 @@
 import { getHeapStatistics } from 'node:v8';
 import { requestBytes } from '../../cluster/coordinator/changes/command.js';
 import { TOO_MANY } from '../../cluster/coordinator/collections/opening.js';
+import type { PackedElements } from '../../cluster/packed/packed-elements.js';
 import type { CommandRequest, Gap, KeyHeld, OpenKey, OpenWith } from '../../cluster/ports/commands.js';
 import { binaryText } from '../../cluster/short-bytes.js';
 import type { CollectionType, Element } from '../../cluster/version/collection.js';
@@ -17,7 +18,7 @@ import { ReplyBuffer, type RespVersion } from '../resp/reply-buffer.js';
 import { BufferPool } from '../resp/reply-memory.js';
 import { TOLD } from './key-facts.js';
 import type { Changes, KeyFunction } from './key-type.js';
-import { namesLookedAt, onlyAdds, onlyLooks } from './named-elements.js';
+import { goesByNames, namesLookedAt, onlyAdds, onlyLooks } from './named-elements.js';
 import { OnceOpen, type Types } from './once-open.js';
 import { MOMENT, SAMPLE } from './sample.js';
 import { joined, type Work, workNow } from './work.js';
@@ -117,6 +118,7 @@ class FunctionsOnKey implements OpenKey {
   readonly #out: ReplyBuffer;
   #tellsFacts = false;
   room: OpenKey['room'] = 'enough';
+  isUsedWhole = false;
 
   constructor(functions: ReadonlyMap<string, KeyFunction>, types: Types, held: KeyHeld, out: ReplyBuffer) {
     const { newest } = held;
@@ -179,6 +181,7 @@ class FunctionsOnKey implements OpenKey {
     const isTooMany = name === ALL_ELEMENTS && args[2] === undefined && this.#key.size > AS_OBJECTS_MAX;
     if (isTooMany) return this.#ended(`ERR ${TOO_MANY.reason}`);
     if (name === ALL_ELEMENTS) return this.#whole(args);
+    this.isUsedWhole ||= found !== undefined && found.scanIn === undefined && !goesByNames(name);
     const error = found === undefined ? `ERR this node does not know ${name}` : this.#key.begin(found, args, out);
     return typeof error === 'object' ? this.#endedLater(error) : this.#ended(error);
   }
@@ -228,6 +231,10 @@ class FunctionsOnKey implements OpenKey {
 
   lacks(gap: Gap | undefined): void {
     this.#key.lacks(gap);
+  }
+
+  packed(): PackedElements | undefined {
+    return this.#key.packed();
   }
 
   elements(): readonly Element[] {

@@ -1,4 +1,5 @@
 /** What a key can hold, as the functions of commands see it. */
+import type { PackedElements } from '../../cluster/packed/packed-elements.js';
 import type { Gap, KeyHeld, ScanAsked } from '../../cluster/ports/commands.js';
 import {
   type CollectionType,
@@ -134,6 +135,8 @@ export interface KeyType<T> {
   take?(open: T, changes: Changes): void;
   /** See `OpenKey.lacks`. */
   lacks?(open: T, gap: Gap | undefined): void;
+  /** See `OpenKey.packed`. */
+  packed?(open: T): PackedElements | undefined;
   /** What is written, once something has changed. */
   close(open: T, held: KeyHeld, writing: Writing): Written;
 }
@@ -175,6 +178,8 @@ export interface Open {
   take(changes: Changes): void;
   /** See `OpenKey.lacks`. */
   lacks?(gap: Gap | undefined): void;
+  /** See `OpenKey.packed`. */
+  packed?(): PackedElements;
 }
 
 /** `make` gets the elements in their order. `others`: see `KeyHeld`. */
@@ -203,6 +208,7 @@ export function collectionType<T extends Open>(
     copy: (open, elements) => open.copy(elements),
     take: (open, changes) => open.take(changes),
     lacks: (open, gap) => open.lacks?.(gap),
+    packed: (open) => open.packed?.(),
     close(open, { newest, seen }, { dot }) {
       const before = newest?.kind === COLLECTION ? collectionClock(newest.value) : seen;
       const clock: VersionVector = new Map(before).set(dot.actor, dot.counter);

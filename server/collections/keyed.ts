@@ -1,4 +1,5 @@
 /** Hashes and sets: elements with names. */
+import type { PackedElements } from '../../cluster/packed/packed-elements.js';
 import type { Gap } from '../../cluster/ports/commands.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { added } from '../../cluster/version/sums.js';
@@ -69,6 +70,10 @@ export class Keyed implements Open {
 
   lacks(gap: Gap | undefined): void {
     this.#others = gap?.count ?? 0;
+  }
+
+  packed(): PackedElements {
+    return this.byName.pack();
   }
 
   take(changes: Changes): void {

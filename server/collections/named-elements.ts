@@ -45,6 +45,11 @@ export function namesLookedAt(args: readonly Buffer[]): readonly string[] | unde
   return args.slice(2).flatMap((word, at) => (isOfPairs && at % 2 === 1 ? [] : [word.toString('latin1')]));
 }
 
+/** Whether a command, by its name in lower case, looks at no other elements than it names. */
+export function goesByNames(command: string): boolean {
+  return BY_NAME.has(command) || PAIRS.has(command) || BY_INDEX.has(command);
+}
+
 /** Whether a command only reads the elements that it names, and does not count any. `args`: as above. */
 export function onlyLooks(args: readonly Buffer[]): boolean {
   return LOOKS.has(args[0]?.toString('latin1').toLowerCase() ?? '');

@@ -1,6 +1,7 @@
 /** A key while functions of commands (`key-function.ts`) use it: what it holds by now, and how to undo what they have done. */
 import { WRONG_TYPE } from '../../cluster/coordinator/changes/held.js';
 import { inParts } from '../../cluster/in-parts.js';
+import type { PackedElements } from '../../cluster/packed/packed-elements.js';
 import { type Gap, type KeyHeld, NotRead } from '../../cluster/ports/commands.js';
 import type { ActorId } from '../../cluster/version/actor.js';
 import {
@@ -199,6 +200,10 @@ export class OnceOpen {
 
   lacks(gap: Gap | undefined): void {
     this.#type?.lacks?.(this.#open, gap);
+  }
+
+  packed(): PackedElements | undefined {
+    return this.#type?.packed?.(this.#open);
   }
 
   #takeBack(savepoint: number, state: State): void {

@@ -1,5 +1,6 @@
 /** Sorted sets: members in the order of their scores, then of their bytes. */
 import { countFirst } from '../../cluster/count-first.js';
+import type { PackedElements } from '../../cluster/packed/packed-elements.js';
 import type { Gap } from '../../cluster/ports/commands.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { added, type Sums } from '../../cluster/version/sums.js';
@@ -67,6 +68,11 @@ export class SortedSet implements Open {
 
   lacks(gap: Gap | undefined): void {
     this.#others = gap?.count ?? 0;
+  }
+
+  packed(): PackedElements {
+    this.#few = undefined;
+    return this.byName.pack();
   }
 
   take(changes: Changes): void {

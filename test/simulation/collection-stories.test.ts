@@ -1,6 +1,7 @@
 /** Staged: what becomes of collections, small and large, when nodes are away, die or bring back what is old. */
 import test from 'ava';
-import { FOLLOWED_MAX, OPENED_AT_ONCE } from '../../cluster/coordinator/collections/limits.js';
+import { CHANGED_MAX } from '../../cluster/census/changed-rows.js';
+import { OPENED_AT_ONCE } from '../../cluster/coordinator/collections/limits.js';
 import { BUFFER } from '../../cluster/replica/replica.js';
 import { encodeObject } from '../../cluster/version/codec.js';
 import { newestDot } from '../../cluster/version/encoded.js';
@@ -451,7 +452,7 @@ test.serial('where very many fields expire at once, the hash is read anew, some 
   t.timeout(BUSY_MS);
   const story = await Story.begin();
   const [key, lead] = story.key();
-  const names = Array.from({ length: FOLLOWED_MAX + 1 }, (_, at) => `f${at}`);
+  const names = Array.from({ length: CHANGED_MAX + 1 }, (_, at) => `f${at}`);
   await story.run(lead, 'hset', key, 'stays', 'x', ...names.flatMap((name) => [name, 'x']));
   t.is(await story.run(lead, 'hlen', key), `:${names.length + 1}`);
   await story.run(lead, 'hpexpire', key, '1000', 'fields', `${names.length}`, ...names);

@@ -39,7 +39,8 @@ export function answerSummaries(node: Coordination): AnswerQuery {
       answerMissed(node, from, question, answer);
       return;
     }
-    if (!replica.serves(owner.partition)) {
+    if (question.kind === 'ahead') node.turns.kept.openAhead(owner);
+    if (question.kind === 'ahead' || !replica.serves(owner.partition)) {
       answer(NOTHING);
       return;
     }

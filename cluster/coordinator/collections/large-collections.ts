@@ -9,25 +9,25 @@ import { inParts } from '../../in-parts.js';
 import type { KeyHeld, Side } from '../../ports/commands.js';
 import { type Address, elementsOf } from '../../ring/address.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../../version/codec.js';
-import { type Collection, type Element, encodeCollection } from '../../version/collection.js';
-import { dotAt, sameObject, siblingCount, siblingsOffset } from '../../version/encoded.js';
+import { type Collection, encodeCollection } from '../../version/collection.js';
+import { sameObject } from '../../version/encoded.js';
 import { COLLECTION, LARGE } from '../../version/kinds.js';
 import { decodeHead } from '../../version/large-collection.js';
-import { type Dot, joinClocks, newerDotFirst } from '../../version/object.js';
+import { joinClocks } from '../../version/object.js';
 import type { Peer } from '../../wire/peer.js';
 import type { Coordination } from '../coordination.js';
 import { agreed, hide, soon } from './agreed.js';
 import { Agreement, isSame } from './agreement.js';
 import { OwnRows, type RowsToRead } from './collection-rows.js';
-import { CollectionWriter, knownRows } from './collection-writer.js';
-import { elementsIn } from './element-rows.js';
+import { CollectionWriter } from './collection-writer.js';
 import { byName } from './element-runs.js';
 import { FewElements } from './few-elements.js';
+import { follow } from './follow.js';
 import { mergedInto } from './growth.js';
+import { KeptOpen } from './kept-open.js';
 import { LatelyGrown } from './lately-grown.js';
 import {
   CHEAP_ELEMENTS_MAX,
-  FOLLOWED_MAX,
   HUGE_SHARE,
   MORE_TIMES,
   OPENED_AT_ONCE,
@@ -36,16 +36,15 @@ import {
 } from './limits.js';
 import {
   type Changes,
+  emptyCollection,
   type Found,
   type HeadHeld,
-  NO_HEAD,
   type OpenCollection,
   OpenCollections,
   type RowsMade,
   UNLIKE_ANY,
-  unused,
 } from './open-collections.js';
-import { Opening, TOO_MANY } from './opening.js';
+import { type Opening, TOO_MANY } from './opening.js';
 
 interface Joined {
   readonly open: OpenCollection;
@@ -66,11 +65,13 @@ export class LargeCollections {
   #opening: Promise<unknown> = Promise.resolve();
   readonly #agreement: Agreement;
   readonly few: FewElements;
+  readonly kept: KeptOpen;
   readonly grown: LatelyGrown;
 
   constructor(node: Coordination) {
     this.#node = node;
-    this.#open = new OpenCollections(node);
+    this.#open = new OpenCollections(node, (open) => this.kept.consider(open));
+    this.kept = new KeptOpen(node, this.#open);
     this.writer = new CollectionWriter(node, this.#open, (address) => this.close(address));
     this.grown = new LatelyGrown(node);
     this.#agreement = new Agreement(node);
@@ -108,6 +109,8 @@ export class LargeCollections {
     const { elements } = this.#node.replica;
     hide(this.#node, address, held);
     return soon(async () => {
+      const loading = this.kept.whenLoaded(address);
+      if (loading !== undefined) await loading;
       const own = elements.knownSummary(address) ?? (await elements.summary(address));
       const isThere = lead === undefined || isSame(own, theirs) || (await this.#agreement.with(lead, address, own));
       const isLong = theirs.count > this.#node.smallElementsMax;
@@ -129,7 +132,7 @@ export class LargeCollections {
   #unread(address: Address, held: KeyHeld, isNeeded: boolean): OpenCollection | 'later' | undefined {
     const { elements } = this.#node.replica;
     const own = elements.knownSummary(address);
-    const open = own && this.#empty(address, held, own, new OwnRows(this.#node, address));
+    const open = own && emptyCollection(this.#node, address, held, own, new OwnRows(this.#node, address));
     if (own === undefined || open?.opening.readNone(own) !== true) return isNeeded ? undefined : 'later';
     elements.follow(address, open.changed);
     return { ...open, headAtMs: writtenMs(held) };
@@ -143,7 +146,7 @@ export class LargeCollections {
     rows: RowsToRead,
     isNeeded: boolean,
   ): Promise<OpenCollection | Failure | 'later'> {
-    const open = this.#empty(address, held, summary, rows);
+    const open = emptyCollection(this.#node, address, held, summary, rows);
     if (open === undefined) return NO_COMMANDS;
     const { opening } = open;
     const goesByNames = opening.readNone(summary);
@@ -152,20 +155,6 @@ export class LargeCollections {
     const borrowed = { ...open, headAtMs: writtenMs(held) };
     this.#open.limit(borrowed);
     return failure ?? borrowed;
-  }
-
-  /** Undefined: this node runs no commands. */
-  #empty(
-    address: Address,
-    held: KeyHeld,
-    own: Summary,
-    rows: RowsToRead,
-  ): (OpenCollection & { opening: Opening }) | undefined {
-    const key = this.#node.openWith?.({ ...held, elements: [] });
-    if (key === undefined) return undefined;
-    const head = held.newest?.value ?? NO_HEAD;
-    const opening = new Opening(this.#node, address, rows, held, head, key);
-    return { key, runs: opening.runs, expiries: opening.expiries, opening, head, ...unused(address, own) };
   }
 
   /** Takes back what was lent. Before anybody uses it, these rows are read again, unless they have become what was `made`. */
@@ -203,16 +192,18 @@ export class LargeCollections {
     own: Summary,
     mayLack: boolean,
   ): Promise<OpenCollection | Failure | undefined> {
+    const ahead = this.#open.has(address) ? undefined : this.kept.whenOpen(address);
+    if (ahead !== undefined) return ahead.then(() => undefined);
     const open = this.#open.get(address);
     const isEnough = mayLack || open?.opening?.unreadCount === 0;
-    if (open !== undefined && isEnough && (isStill(open, own, held) || (await this.#follow(address, open, held)))) {
+    if (open !== undefined && isEnough && (isStill(open, own, held) || (await this.#follow(open, held)))) {
       this.#open.used(open);
       open.key.goOn(held);
       return open;
     }
     this.#open.remove(address);
     const { replica } = this.#node;
-    const fresh = this.#empty(address, held, own, new OwnRows(this.#node, address));
+    const fresh = emptyCollection(this.#node, address, held, own, new OwnRows(this.#node, address));
     if (fresh === undefined) return NO_COMMANDS;
     const { opening, head } = fresh;
     if (!isSame(own, replica.elements.knownSummary(address))) return undefined;
@@ -225,7 +216,7 @@ export class LargeCollections {
     if (failure !== undefined) return failure;
     this.#open.add(fresh);
     if (fresh.changed.size === 0 && isSame(own, replica.elements.knownSummary(address))) return fresh;
-    if (ends === undefined && (await this.#follow(address, fresh, held))) return fresh;
+    if (ends === undefined && (await this.#follow(fresh, held))) return fresh;
     this.#open.remove(address);
     return undefined;
   }
@@ -267,38 +258,10 @@ export class LargeCollections {
     return this.#readAll(opening, summary);
   }
 
-  /** Takes over what others have written since the collection was opened, and what has expired. False: it has to be opened anew. */
-  async #follow(address: Address, open: OpenCollection, { newest, nowMs }: KeyHeld): Promise<boolean> {
-    const { replica } = this.#node;
-    const { changed, expiries, runs, made } = open;
-    open.made = undefined;
-    if (newest === undefined || !newest.value.equals(open.head)) return false;
-    for (const name of expiries.over(nowMs)) changed.add(name);
-    if (changed.size > FOLLOWED_MAX) return false;
-    for (const [name, dot] of made ?? [])
-      if (isWrittenAs(replica.peek(address.element(name)), dot)) changed.delete(name);
-    const rows = Array.from(changed, (name): readonly [string, Address] => [name, address.element(name)]);
-    const addresses = rows.map(([, row]) => row);
-    if (rows.length > 0 && (await knownRows(this.#node, addresses)) !== undefined) return false;
-    const summary = replica.elements.knownSummary(address);
-    const isWhole = changed.size === rows.length && replica.elements.isFollowed(address, changed);
-    if (summary === undefined || !isWhole) return false;
-    // Nobody knows how many elements it had before.
-    if (open.opening !== undefined && [...changed].some(open.opening.isUnread)) return false;
-    const head = decodeHead(newest.value);
-    const changes = new Map<string, Element | undefined>();
-    for (const [name, row] of rows) {
-      const object = replica.peek(row);
-      if (object === undefined) return false;
-      const read = object === null ? { elements: [] } : elementsIn(name, Buffer.from(object), head, nowMs);
-      if (runs === undefined) changes.set(name, read.elements[0]);
-      else for (const [each, element] of runs.change(name, read)) changes.set(each, element);
-    }
-    if (changes.size > 0 && !open.key.take(changes)) return false;
-    changed.clear();
-    expiries.add(changes.values());
-    open.summary = summary;
-    this.#open.count(open);
+  /** As `follow`, for whoever has the key's turn. */
+  async #follow(open: OpenCollection, held: KeyHeld): Promise<boolean> {
+    if ((await follow(this.#node, open, held)) !== true) return false;
+    if (this.#open.get(open.address) === open) this.#open.count(open);
     return true;
   }
 
@@ -376,11 +339,6 @@ export class LargeCollections {
 function writtenMs({ newest, nowMs }: KeyHeld): number {
   const ms = (newest?.dot.counter ?? 0) / 1000;
   return ms <= nowMs ? ms : 0;
-}
-
-/** Whether a row has this write, and no other beside it. */
-function isWrittenAs(row: ObjectBytes | null | undefined, dot: Dot): boolean {
-  return row != null && siblingCount(row) === 1 && newerDotFirst(dotAt(row, siblingsOffset(row)), dot) === 0;
 }
 
 /** Whether the elements that are open are those of the key. */

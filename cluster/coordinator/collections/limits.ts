@@ -99,10 +99,23 @@ assert(NEW_ELEMENTS_AT_ONCE >= LOT_ROWS_MIN);
 /** How often a step is tried, and how long apart. */
 export const NEW_TRIES_MAX = 4;
 export const NEW_AGAIN_MS = 100;
-/** How many elements are opened before others have their turn. */
+/** How many rows are read at a time to open a collection, and how many elements it gets before others have their turn. */
 export const OPENED_AT_ONCE = 2_000;
-/** If more elements of an open collection have changed elsewhere, or expired, it is opened anew. */
-export const FOLLOWED_MAX = 10_000;
+export const GIVEN_AT_ONCE = 500;
+/** A collection with so many times as many elements as a small one may have is kept open: it takes half a second to open. */
+export const KEPT_TIMES_SMALL = 100;
+/** How often such a one takes over what others have written. If more than this share of it has changed before, it is opened anew. */
+export const KEPT_LOOK_MS = 100;
+export const KEPT_CHANGED_SHARE = 0.125;
+/** After so many looks its lead tells the next one again, unless it has grown by more elements meanwhile. */
+export const KEPT_TOLD_LOOKS = 5;
+export const KEPT_GROWN_MAX = 2_000;
+/** The pause after each `GIVEN_AT_ONCE` elements of one that nobody waits for. It is only opened while this share of `openElementsMax` is enough. */
+export const AHEAD_PAUSE_MS = 1;
+export const AHEAD_SHARE_MAX = 0.5;
+/** A node that stops saves them in rows of so many bytes, for so long at most. */
+export const SAVED_ROW_BYTES = 512 * 1024;
+export const SAVING_MS_MAX = 5_000;
 /** For how long that may take, and how old rows under a small collection are when they count as remains. */
 export const SPREAD_US_MAX = 30_000_000;
 export const REMAINS_AFTER_MS = 60_000;

@@ -1,4 +1,5 @@
 /** Which large collections are open at this node, and which of them are closed when memory is short. */
+import { ChangedRows } from '../../census/changed-rows.js';
 import type { Summary } from '../../census/tally.js';
 import type { KeyHeld, OpenKey } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
@@ -8,10 +9,11 @@ import { newestKind } from '../../version/encoded.js';
 import { LARGE } from '../../version/kinds.js';
 import type { Dot, VersionVector } from '../../version/object.js';
 import type { Coordination } from '../coordination.js';
+import type { RowsToRead } from './collection-rows.js';
 import type { ElementExpiries } from './element-expiries.js';
 import type { ElementRuns } from './element-runs.js';
 import { CHEAP_ELEMENTS_MAX, FULL_SHARE, OPEN_ELEMENT_BYTES, OPEN_IDLE_MS, OPEN_SHARE_MAX } from './limits.js';
-import type { Opening } from './opening.js';
+import { Opening } from './opening.js';
 
 /** What a turn has found of the key's own row. */
 export interface HeadHeld extends KeyHeld {
@@ -38,7 +40,9 @@ export interface OpenCollection {
   /** How many elements count as open. */
   count: number;
   /** The names of the rows that others have written since. */
-  readonly changed: Set<string>;
+  readonly changed: ChangedRows;
+  /** Whether it was opened ahead of commands (`kept-open.ts`). */
+  isAhead?: true;
   /** Of a list or a stream: the rows that the last transaction has made of its elements, with their dots. They may not have been written. */
   made?: RowsMade | undefined;
   /** What the last turn has found. */
@@ -65,7 +69,22 @@ export function unused(
   address: Address,
   summary: Summary,
 ): Omit<OpenCollection, 'head' | 'key' | 'runs' | 'expiries' | 'opening'> {
-  return { address, summary, headAtMs: 0, idleSinceMs: undefined, count: 0, changed: new Set() };
+  return { address, summary, headAtMs: 0, idleSinceMs: undefined, count: 0, changed: new ChangedRows() };
+}
+
+/** A collection of which nothing is read yet. Undefined: this node runs no commands. */
+export function emptyCollection(
+  node: Coordination,
+  address: Address,
+  held: KeyHeld,
+  own: Summary,
+  rows: RowsToRead,
+): (OpenCollection & { readonly opening: Opening }) | undefined {
+  const key = node.openWith?.({ ...held, elements: [] });
+  if (key === undefined) return undefined;
+  const head = held.newest?.value ?? NO_HEAD;
+  const opening = new Opening(node, address, rows, held, head, key);
+  return { key, runs: opening.runs, expiries: opening.expiries, opening, head, ...unused(address, own) };
 }
 
 export class OpenCollections {
@@ -73,9 +92,17 @@ export class OpenCollections {
   /** By the name of the address. Those that were used last come last. */
   readonly #open = new Map<string, OpenCollection>();
   #elements = 0;
+  readonly #counted: (open: OpenCollection) => void;
 
-  constructor(node: Coordination) {
+  /** `counted` hears of each that was added or has changed. */
+  constructor(node: Coordination, counted: (open: OpenCollection) => void) {
     this.#node = node;
+    this.#counted = counted;
+  }
+
+  /** How many elements are open. */
+  get elements(): number {
+    return this.#elements;
   }
 
   get({ name }: Address): OpenCollection | undefined {
@@ -137,10 +164,13 @@ export class OpenCollections {
 
   /** Takes note of how many elements it has now. */
   count(open: OpenCollection): void {
-    const count = open.runs?.size ?? Math.max(0, open.summary.count);
+    const { address, runs, summary } = open;
+    const count =
+      runs?.size ?? (summary === UNLIKE_ANY ? this.#node.replica.elements.knownSummary(address) : summary)?.count ?? 0;
     this.#elements += count - open.count;
     open.count = count;
     this.limit(open);
+    this.#counted(open);
   }
 
   /** Tells its key whether it may grow. */

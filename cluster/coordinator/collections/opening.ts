@@ -21,7 +21,7 @@ import type { RowsToRead } from './collection-rows.js';
 import { ElementExpiries } from './element-expiries.js';
 import { elementsIn } from './element-rows.js';
 import { ElementRuns, type RowRead } from './element-runs.js';
-import { OPENED_AT_ONCE } from './limits.js';
+import { GIVEN_AT_ONCE, OPENED_AT_ONCE } from './limits.js';
 import { isCounted, someWait } from './named-elements.js';
 
 /** The collection can't be opened. Commands that name the elements that they need still work. */
@@ -57,6 +57,9 @@ interface Read {
 export class Opening {
   readonly expiries = new ElementExpiries();
   readonly runs: ElementRuns | undefined;
+  /** Lets others have their turn. Resolves to why nothing more is to be read. */
+  pause = (): Promise<Failure | undefined> =>
+    new Promise((resolve) => this.node.world.timers.endOfTurn(() => resolve(undefined)));
   readonly #head: LargeHead;
   #unread: Unread | undefined;
   /** The rows that were read by their names. Undefined: it does not go by names, or has read all. */
@@ -187,7 +190,7 @@ export class Opening {
   }
 
   async #read(range: ElementRange): Promise<Read | Failure> {
-    const { openElementsMax, world } = this.node;
+    const { openElementsMax } = this.node;
     let [rest, count] = [range, 0];
     for (;;) {
       const most = Math.min(rest.most, OPENED_AT_ONCE);
@@ -196,10 +199,11 @@ export class Opening {
       for (const { name, object } of rows) {
         if (this.#named?.has(name) === true) continue;
         count += this.#add(name, elementsIn(name, object, this.#head, this.held.nowMs));
-        if (this.#some.size < OPENED_AT_ONCE) continue;
+        if (this.#some.size < GIVEN_AT_ONCE) continue;
         if ((this.runs?.size ?? count) > openElementsMax) return TOO_MANY;
         this.#give();
-        await new Promise<void>((resolve) => void world.timers.after(0, resolve));
+        const ended = await this.pause();
+        if (ended !== undefined) return ended;
       }
       const last = rows.length < most ? undefined : rows[most - 1].name;
       if (last === undefined || rest.most === most) {

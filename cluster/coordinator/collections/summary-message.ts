@@ -8,6 +8,7 @@
  *   rest      u8 3 | id u64 | from u64              answer: some bytes of an answer that is kept here (`long-answers.ts`)
  *   missed    u8 4 | owner | from u32               answer: next u32 | rows, of whose writes the asker has missed some; next: 0 after the last ones
  *                                                   row: name | length u32 | object
+ *   ahead     u8 5 | owner                         answer: nothing. Who is asked would lead the key next, and opens it (`kept-open.ts`)
  *   owner     db u8 | slot u16 | key               name, from, key: length u32 and that many bytes
  * ```
  */
@@ -18,6 +19,7 @@ import { FieldReader, FieldWriter, MalformedFields } from '../../wire/byte-field
 
 export type CollectionQuestion =
   | { readonly kind: 'summary'; readonly owner: Address }
+  | { readonly kind: 'ahead'; readonly owner: Address }
   | { readonly kind: 'names'; readonly owner: Address; readonly from: string }
   | { readonly kind: 'missed'; readonly owner: Address; readonly from: number }
   | { readonly kind: 'rest'; readonly id: number; readonly from: number };
@@ -28,7 +30,7 @@ export interface NamedVersion {
   readonly fingerprint: number;
 }
 
-const CODES = { summary: 1, names: 2, rest: 3, missed: 4 } as const;
+const CODES = { summary: 1, names: 2, rest: 3, missed: 4, ahead: 5 } as const;
 
 export function encodeRestQuestion(id: number, from: number): Buffer {
   return new FieldWriter(17).u8(CODES.rest).u64(id).u64(from).finish();
@@ -70,6 +72,8 @@ function questionAbout(owner: Address, code: number, reader: FieldReader): Colle
   switch (code) {
     case CODES.summary:
       return { kind: 'summary', owner };
+    case CODES.ahead:
+      return { kind: 'ahead', owner };
     case CODES.names:
       return { kind: 'names', owner, from: reader.text() };
     case CODES.missed:

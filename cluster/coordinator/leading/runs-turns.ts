@@ -1,6 +1,7 @@
 import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
 import type { CommandRequest, OpenKey, Side } from '../../ports/commands.js';
+import type { Store } from '../../ports/store.js';
 import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { Written } from '../../version/encoded.js';
@@ -60,8 +61,19 @@ export interface LentKey {
   giveBack(): void;
 }
 
+/** Has long collections open before commands need them. Nothing rejects. */
+export interface KeepsOpen {
+  /** This node would lead the key next. */
+  openAhead(address: Address): void;
+  /** Finds what `save` has left. To be called before any row is written. */
+  recall(store: Store): Promise<void>;
+  /** The node stops. */
+  save(store: Store): Promise<void>;
+}
+
 export interface RunsTurns {
   readonly longAnswers: LongAnswers;
+  readonly kept: KeepsOpen;
   /** Runs what somebody asks of a key that this node leads. */
   run(address: Address, asked: Asked): void;
 

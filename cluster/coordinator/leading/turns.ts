@@ -29,7 +29,7 @@ import { countReachable } from '../target.js';
 import type { WantedKey } from '../transaction/taken.js';
 import { type Asked, AskedCommands } from './asked.js';
 import { hasTooMany, headIn, isLarge, isReadByAsking, KeyView } from './key-view.js';
-import { type GivenKey, type KeyMinting, type LentKey, OPENING, type RunsTurns } from './runs-turns.js';
+import { type GivenKey, type KeepsOpen, type KeyMinting, type LentKey, OPENING, type RunsTurns } from './runs-turns.js';
 import { Turn } from './turn.js';
 
 export class Turns implements RunsTurns {
@@ -45,6 +45,10 @@ export class Turns implements RunsTurns {
   constructor(nodeOf: () => Coordination, longAnswers: LongAnswers) {
     this.longAnswers = longAnswers;
     this.#nodeOf = nodeOf;
+  }
+
+  get kept(): KeepsOpen {
+    return this.#collections().kept;
   }
 
   run(address: Address, asked: Asked): void {

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import test from 'ava';
 import fc from 'fast-check';
 import { PackedElements } from '../../../cluster/packed/packed-elements.js';
@@ -27,6 +28,12 @@ function textOf({ name, value, dot, expiryMs, sums }: Element): string {
   return JSON.stringify([name, value.length, value[0], value.at(-1), dot, expiryMs, [...(sums?.totals ?? [])]]);
 }
 
+function restored(saved: PackedElements, empty: PackedElements): PackedElements {
+  for (const piece of saved.pieces(50_000)) empty.restore(piece);
+  assert.equal(empty.records.bytes, saved.records.bytes);
+  return empty;
+}
+
 /** Many numbers are put or deleted: upwards, downwards, or scattered. */
 const stretch = fc.record({
   from: fc.nat(4000),
@@ -40,9 +47,9 @@ for (const [order, keyOfName] of [
   ['names', () => 0],
   ['keys that repeat', (name: string) => Number.parseInt(name, 10) % 13],
 ] as const) {
-  test(`elements in the order of ${order} and of their values are found by name and rank, whatever comes and goes`, (t) => {
+  test(`elements in the order of ${order} and of their values are found by name and rank, whatever comes, goes or is saved`, (t) => {
     const run = fc.property(fc.array(stretch, { minLength: 2, maxLength: 10 }), (stretches) => {
-      const packed = new PackedElements(keyOfName, keyOfValue);
+      let packed = new PackedElements(keyOfName, keyOfValue);
       const model = new Map<string, Element>();
       for (const { from, count, step, puts, salt } of stretches) {
         for (let at = 0; at < count; at++) {
@@ -55,6 +62,7 @@ for (const [order, keyOfName] of [
             model.delete(element.name);
           }
         }
+        if (salt % 2 === 0) packed = restored(packed, new PackedElements(keyOfName, keyOfValue));
         const sorted = (keyOf: (element: Element) => number): Element[] =>
           [...model.values()].sort((a, b) => keyOf(a) - keyOf(b) || (a.name < b.name ? -1 : 1));
         const [byName, byValue] = [sorted(({ name }) => keyOfName(name)), sorted(({ value }) => keyOfValue(value))];

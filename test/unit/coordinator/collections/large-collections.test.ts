@@ -1,6 +1,6 @@
 import test from 'ava';
 import { LargeCollections } from '../../../../cluster/coordinator/collections/large-collections.js';
-import { OPENED_AT_ONCE } from '../../../../cluster/coordinator/collections/limits.js';
+import { GIVEN_AT_ONCE, OPENED_AT_ONCE } from '../../../../cluster/coordinator/collections/limits.js';
 import type { KeyHeld, OpenWith } from '../../../../cluster/ports/commands.js';
 import { BUFFER } from '../../../../cluster/replica/replica.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';
@@ -40,8 +40,8 @@ for (const { type, value, length, perRow } of KINDS) {
       const take = key.take.bind(key);
       key.take = (changes) => {
         turns.push(turn);
-        world.timers.after(0, () => turn++);
-        t.true(changes.size < OPENED_AT_ONCE + perRow);
+        world.timers.endOfTurn(() => turn++);
+        t.true(changes.size < GIVEN_AT_ONCE + perRow);
         return take(changes);
       };
       return key;

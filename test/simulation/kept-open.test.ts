@@ -1,0 +1,214 @@
+/** Long collections that are open before a command needs them: at the next lead, and after an orderly stop. */
+import test from 'ava';
+import { STORAGE_KIND } from '../../cluster/storage/layout.js';
+import { BUSY_MS } from './busy.js';
+import { readsOf } from './element-reads.js';
+import type { Machine } from './machine.js';
+import { Prng } from './prng.js';
+import { STRICT_ROW } from './small-cluster.js';
+import { Story } from './story.js';
+
+const GONE_MS = 3_000;
+/** Long, where a small collection has 8. */
+const COUNT = 1_500;
+const NUMBERS = Array.from({ length: COUNT }, (_, at) => at);
+
+/** A sorted set, and what it should have. */
+class Board {
+  readonly scores = new Map(NUMBERS.map((at) => [`m${at}`, (at * 7_919) % 10_007]));
+  readonly key: string;
+  readonly lead: Machine;
+  readonly second: Machine;
+  readonly third: Machine;
+  readonly #random = new Prng(1);
+
+  private constructor(readonly story: Story) {
+    [this.key, this.lead, this.second, this.third] = story.key();
+  }
+
+  static async begin(): Promise<Board> {
+    const board = new Board(await Story.begin([STRICT_ROW], 3, { smallElementsMax: 8 }));
+    const { key, lead, scores, story } = board;
+    await story.run(lead, 'zadd', key, ...[...scores].flatMap(([name, score]) => [`${score}`, name]));
+    await story.run(lead, 'zrange', key, '0', '0');
+    await story.pass(GONE_MS);
+    return board;
+  }
+
+  get inOrder(): string {
+    const members = [...this.scores].sort(([a, x], [b, y]) => x - y || (a < b ? -1 : 1));
+    return members.map(([name, score]) => `${name} ${score}`).join(' ');
+  }
+
+  shown(through: Machine): Promise<string> {
+    return this.story.run(through, 'zrange', this.key, '0', '-1', 'withscores');
+  }
+
+  /** Members come, go, and get other scores. */
+  async change(through: Machine, times: number): Promise<void> {
+    for (let left = times; left > 0; left--) {
+      const name = `m${this.#random.below(2 * COUNT)}`;
+      const score = this.#random.below(100);
+      if (left % 3 === 0) {
+        await this.story.run(through, 'zrem', this.key, name);
+        this.scores.delete(name);
+      } else {
+        await this.story.run(through, 'zincrby', this.key, `${score}`, name);
+        this.scores.set(name, (this.scores.get(name) ?? 0) + score);
+      }
+    }
+  }
+}
+
+/** How many rows of collections the node reads in their order from now on. */
+function rowsRead({ node }: Machine): () => number {
+  if (node === undefined) throw new Error('the node is not open');
+  const reads = readsOf(node.replica.elements);
+  return () => reads.reduce((sum, rows) => sum + rows, 0);
+}
+
+async function stop(story: Story, machines: readonly Machine[]): Promise<void> {
+  let running = machines.length;
+  for (const machine of machines) machine.stop(() => running--);
+  await story.until('they have stopped', () => running === 0);
+}
+
+async function start(story: Story, machines: readonly Machine[]): Promise<void> {
+  for (const machine of machines) machine.start();
+  await story.until('they are open', () => machines.every(({ node }) => node !== undefined));
+}
+
+function savedRows({ disk }: Machine): string[] {
+  return [...(disk?.rows.keys() ?? [])].filter((name) => name.charCodeAt(0) === STORAGE_KIND.packed);
+}
+
+test.serial('when leads die one after the other, each next one has the sorted set, with all changes', async (t) => {
+  t.timeout(BUSY_MS);
+  const board = await Board.begin();
+  const { story, lead, second, third } = board;
+  const [atSecond, atThird] = [rowsRead(second), rowsRead(third)];
+  await board.change(third, 300);
+  t.is(atThird(), 0, 'only the next one opens it');
+  lead.crash('process');
+  await story.pass(GONE_MS);
+  t.is(await board.shown(third), board.inOrder);
+  t.is(atSecond(), 0);
+  await board.change(third, 30);
+  await story.pass(GONE_MS);
+  t.true(atThird() >= board.scores.size / 2, 'the third is next now');
+});
+
+test.serial('the next lead has what was written while it opened the collection', async (t) => {
+  t.timeout(BUSY_MS);
+  const board = await Board.begin();
+  const { story, lead, second, third } = board;
+  second.crash('process');
+  await story.pass(GONE_MS);
+  await start(story, [second]);
+  const elements = second.node?.replica.elements;
+  if (elements === undefined) return t.fail('the second is not open');
+  const read = elements.read.bind(elements);
+  let goOn: (() => void) | undefined;
+  elements.read = async (owner, range) => {
+    const rows = await read(owner, range);
+    if (goOn === undefined && rows.length >= COUNT) await new Promise<void>((resolve) => (goOn = resolve));
+    return rows;
+  };
+  await story.until('it has read the rows', () => goOn !== undefined);
+  await board.change(third, 100);
+  goOn?.();
+  await story.pass(GONE_MS);
+  const atSecond = rowsRead(second);
+  lead.crash('process');
+  await story.pass(GONE_MS);
+  t.is(await board.shown(second), board.inOrder);
+  t.is(atSecond(), 0);
+});
+
+test.serial('after all have stopped in order, the lead reads no rows, and leaves nothing saved behind', async (t) => {
+  t.timeout(BUSY_MS);
+  const board = await Board.begin();
+  const { story, lead, second } = board;
+  for (let round = 0; round < 2; round++) {
+    await board.change(second, 50);
+    await stop(story, story.machines);
+    t.true(savedRows(lead).length > 0);
+    await start(story, story.machines);
+    const atLead = rowsRead(lead);
+    await story.pass(GONE_MS);
+    t.is(await board.shown(second), board.inOrder);
+    t.is(atLead(), 0);
+    await story.pass(20 * GONE_MS);
+    t.deepEqual(savedRows(lead), []);
+  }
+});
+
+test.serial('a lead that was stopped adds to what it has saved what was written meanwhile', async (t) => {
+  t.timeout(BUSY_MS);
+  const board = await Board.begin();
+  const { story, lead, third } = board;
+  await stop(story, [lead]);
+  await story.pass(GONE_MS);
+  await board.change(third, 200);
+  await start(story, [lead]);
+  await story.pass(GONE_MS);
+  const atLead = rowsRead(lead);
+  t.is(await board.shown(lead), board.inOrder);
+  t.is(atLead(), 0);
+});
+
+for (const what of ['deleted and made anew', 'flushed and made anew', 'lost in part'] as const) {
+  test.serial(`what was saved is not used if it was ${what}`, async (t) => {
+    t.timeout(BUSY_MS);
+    const board = await Board.begin();
+    const { story, key, lead, second, scores } = board;
+    await stop(story, [lead]);
+    await story.pass(GONE_MS);
+    if (what === 'lost in part') t.true(lead.disk?.rows.delete(savedRows(lead)[0]));
+    else {
+      if (what === 'deleted and made anew') await story.run(second, 'del', key);
+      else await story.flush(second);
+      scores.clear();
+      for (const at of NUMBERS) scores.set(`m${at + 7}`, -at);
+      await story.run(second, 'zadd', key, ...[...scores].flatMap(([name, score]) => [`${score}`, name]));
+    }
+    await start(story, [lead]);
+    await story.pass(GONE_MS);
+    t.is(await board.shown(lead), board.inOrder);
+  });
+}
+
+test.serial('a set is only opened at the next lead once a command has looked through it', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin([STRICT_ROW], 3, { smallElementsMax: 8 });
+  const [key, lead, second] = story.key();
+  const atSecond = rowsRead(second);
+  for (let at = 0; at < COUNT; at += 50) await story.run(lead, 'sadd', key, ...NUMBERS.slice(at, at + 50).map(String));
+  await story.pass(GONE_MS);
+  t.is(atSecond(), 0);
+  const popped = await story.run(lead, 'spop', key);
+  await story.pass(GONE_MS);
+  t.is(atSecond(), COUNT - 1);
+  lead.crash('process');
+  await story.pass(GONE_MS);
+  const left = (await story.run(second, 'spop', key, `${COUNT}`)).split(' ');
+  t.deepEqual(
+    [...left, popped].map(Number).sort((a, b) => a - b),
+    NUMBERS,
+  );
+});
+
+test.serial('fields of a long hash expire after a restart', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin([STRICT_ROW], 3, { smallElementsMax: 8 });
+  const [key, lead] = story.key();
+  await story.run(lead, 'hset', key, ...NUMBERS.flatMap((at) => [`f${at}`, 'v']));
+  await story.run(lead, 'hkeys', key);
+  await story.run(lead, 'hpexpire', key, `${2 * GONE_MS}`, 'fields', '1', 'f7');
+  await stop(story, story.machines);
+  await start(story, story.machines);
+  await story.pass(GONE_MS);
+  t.true((await story.run(lead, 'hkeys', key)).split(' ').includes('f7'));
+  await story.pass(GONE_MS);
+  t.false((await story.run(lead, 'hkeys', key)).split(' ').includes('f7'));
+});
