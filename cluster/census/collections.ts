@@ -10,7 +10,16 @@
  * somebody has to delete them, but not in what replicas compare. Rows that wait for their head (`version/rows-ahead.ts`) have a count of their own:
  * when the head comes, nobody has to read them.
  */
-import { Address, DB_COUNT, elementName, type KeyMark, ownerOf } from '../ring/address.js';
+import {
+  Address,
+  DB_COUNT,
+  elementName,
+  isElementOf,
+  type KeyMark,
+  NO_ADDRESS,
+  ownerOf,
+  type RowMark,
+} from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import type { ActorId } from '../version/actor.js';
 import type { ObjectBytes } from '../version/codec.js';
@@ -130,6 +139,7 @@ export class Collections {
   #taken: readonly Address[] = [];
   /** Those that may have hidden rows, each with its database. */
   readonly #hiding = new Map<Collection, number>();
+  #lastOwner = NO_ADDRESS;
 
   constructor(partitionCount: number) {
     this.#collections = new Array(partitionCount).fill(undefined);
@@ -154,7 +164,7 @@ export class Collections {
    * The key's own row hides the elements whose last write `hidden` has seen. Where these are all, or no others than before, nobody has to count
    * the rest.
    */
-  hide(owner: Pick<Address, 'partition'> & KeyMark, hidden: VersionVector): void {
+  hide(owner: RowMark, hidden: VersionVector): void {
     const collection = this.#collections[owner.partition]?.get(nameOf(owner));
     if (collection === undefined) return;
     const { all, shown, hidden: before, clock, oldest } = collection;
@@ -252,8 +262,8 @@ export class Collections {
   }
 
   /** An element was written. `lives`: it was not deleted. `bytes`: what its row takes, if it has just come. */
-  wrote(element: Pick<Address, 'partition'> & KeyMark, dot: Dot, lives: boolean, bytes = 0): void {
-    const owner = ownerOf(element);
+  wrote(element: RowMark, dot: Dot, lives: boolean, bytes = 0): void {
+    const owner = this.#ownerOf(element);
     const collection = this.#collectionOf(element.partition, owner);
     if (lives && bytes > 0) {
       collection.weighed++;
@@ -269,9 +279,9 @@ export class Collections {
   }
 
   /** To follow `wrote` for a row that lives. */
-  noteRun(element: Pick<Address, 'partition'> & KeyMark, dot: Dot, row: ObjectBytes): void {
+  noteRun(element: RowMark, dot: Dot, row: ObjectBytes): void {
     if (isPlain(row)) return;
-    const collection = this.#collectionOf(element.partition, ownerOf(element));
+    const collection = this.#collectionOf(element.partition, this.#ownerOf(element));
     collection.runs ??= new NotedRuns();
     collection.runs.note(elementName(element), row, !isHidden(collection.hidden, dot));
   }
@@ -310,8 +320,8 @@ export class Collections {
   }
 
   /** HOT PATH of elements. One has come to life (1), or has died (-1). `fingerprint`: of its version, which was written as `dot`. `more`: see `Counted`. */
-  add(element: Pick<Address, 'partition'> & KeyMark, change: 1 | -1, fingerprint: number, dot: Dot, more = 0): void {
-    const owner = ownerOf(element);
+  add(element: RowMark, change: 1 | -1, fingerprint: number, dot: Dot, more = 0): void {
+    const owner = this.#ownerOf(element);
     const collection = this.#collectionOf(element.partition, owner);
     const { all, shown, hidden } = collection;
     const flushes = this.#flushesOf(owner);
@@ -333,7 +343,7 @@ export class Collections {
       if (collection.changedAhead?.takes(elementName(element)) === false) collection.changedAhead = undefined;
     }
     if (change === -1 && shown.count(flushes) === 0) {
-      this.#emptied.set(nameOf(owner), new Address(element.partition, owner.db, owner.key));
+      this.#emptied.set(owner.name, owner);
     }
     this.#tidy(element.partition, owner, collection);
   }
@@ -412,7 +422,7 @@ export class Collections {
 
   /** An element that lived at `begin`, in the version with this fingerprint. */
   found(element: Address, fingerprint: number, more = 0): void {
-    const collection = this.#collectionOf(element.partition, ownerOf(element));
+    const collection = this.#collectionOf(element.partition, this.#ownerOf(element));
     collection.found++;
     collection.moreFound += more;
     collection.sumFound ^= termOf(element, fingerprint);
@@ -435,10 +445,20 @@ export class Collections {
     this.#states[partition] = UNCOUNTED;
   }
 
-  #collectionOf(partition: Partition, owner: KeyMark): Collection {
+  /** HOT PATH. Mostly that of the element before: its name is then made, and hashed, only once. */
+  #ownerOf(element: RowMark): Address {
+    const last = this.#lastOwner;
+    if (last.partition !== element.partition || !isElementOf(element, last)) {
+      const { db, key } = ownerOf(element);
+      this.#lastOwner = new Address(element.partition, db, key);
+    }
+    return this.#lastOwner;
+  }
+
+  #collectionOf(partition: Partition, owner: Address): Collection {
     const collections = this.#collections[partition] ?? new Map<string, Collection>();
     this.#collections[partition] = collections;
-    const name = nameOf(owner);
+    const { name } = owner;
     let collection = collections.get(name);
     if (collection === undefined) {
       collection = new Collection(this.#flushesOf(owner));

@@ -24,7 +24,7 @@ import { BUFFER } from '../memory/waiters.js';
 import type { StoreWrite } from '../ports/store.js';
 import { compareMarks, isElement } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
-import { dataKey, journalRowKey } from '../storage/layout.js';
+import { emptyDataKey, journalRowKey } from '../storage/layout.js';
 import { JournalRowWriter } from './journal-row.js';
 import {
   GENERATION_AGE_US,
@@ -469,6 +469,8 @@ function listOf(entry: Entry): number {
   return LISTS * entry.partition + (isElement(entry) ? 1 : 0);
 }
 
-function ownRow({ address, record }: Entry): StoreWrite {
-  return { key: dataKey(address), value: record };
+function ownRow(entry: Entry): StoreWrite {
+  const key = emptyDataKey(entry, entry.keyBytes);
+  entry.copyKeyTo(key, key.length - entry.keyBytes);
+  return { key, value: entry.record };
 }

@@ -135,6 +135,11 @@ export class Entry implements ObservedKey {
     return this.row[this.from + KEY_BYTES];
   }
 
+  copyKeyTo(target: Buffer, at: number): void {
+    const { row, from } = this;
+    copyBytes(this.memory.bytesOf(row[from + SLAB]), row[from + AT], target, at, this.keyBytes);
+  }
+
   /** Writes the key and, behind it, the record. */
   copyTo(target: Buffer, at: number): void {
     const { row, from } = this;

@@ -104,6 +104,15 @@ export function ownerOf(element: KeyMark): KeyMark {
   return { db: element.db - DB_COUNT, key: ownerKey(element) };
 }
 
+/** As `ownerOf`, and a comparison, without making a string. */
+export function isElementOf({ db, key }: KeyMark, owner: KeyMark): boolean {
+  const { length } = owner.key;
+  if (db !== elementsOf(owner.db) || nameAt(key) !== OWNER_LENGTH_BYTES + length) return false;
+  for (let at = 0; at < length; at++)
+    if (key.charCodeAt(OWNER_LENGTH_BYTES + at) !== owner.key.charCodeAt(at)) return false;
+  return true;
+}
+
 /** The name of an element. */
 export function elementName({ key }: KeyMark): string {
   return key.slice(nameAt(key));

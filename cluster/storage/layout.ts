@@ -85,6 +85,13 @@ export function dataKey({ partition, db, key }: Address): Buffer {
   return storageKey(STORAGE_KIND.data, partition, db, key);
 }
 
+/** As `dataKey`, for a key of so many bytes, which the caller writes to its end. */
+export function emptyDataKey({ partition, db }: Pick<Address, 'partition' | 'db'>, keyBytes: number): Buffer {
+  const bytes = Buffer.allocUnsafe(STORAGE_KEY_HEADER_BYTES + keyBytes);
+  writeHeader(bytes, STORAGE_KIND.data, partition, db);
+  return bytes;
+}
+
 /** The storage key of a row of any kind. `key` is a binary string. */
 export function storageKey(kind: StorageKind, partition: number, db: number, key: string): Buffer {
   const bytes = Buffer.allocUnsafe(STORAGE_KEY_HEADER_BYTES + key.length);

@@ -17,6 +17,8 @@ export class RocksScan {
   /** Rows before this one are not given. */
   #from: Buffer;
   #rows: Iterator<unknown>;
+  /** Whether the binding gives no row outside them. Then no key has to be compared here. */
+  #areBoundsExact: boolean;
 
   /** Shows the rows of this moment, those behind damage as they are when it is met. */
   constructor(db: RocksDatabase, from: Buffer, to: Buffer) {
@@ -24,6 +26,7 @@ export class RocksScan {
     this.#from = from;
     this.#to = to;
     this.#rows = this.#rowsFrom(from);
+    this.#areBoundsExact = from.length <= BOUND_BYTES_MAX && to.length <= BOUND_BYTES_MAX;
   }
 
   /** Up to `count` rows. What is damaged is one row without a value. Throws what RocksDB says if it can't read. */
@@ -32,8 +35,9 @@ export class RocksScan {
     while (taken.length < count) {
       const row = this.#next();
       if (row === undefined) break;
-      if (row.value !== DAMAGED && row.key.compare(this.#to) >= 0) break;
-      if (row.value === DAMAGED || this.#from.compare(row.key) <= 0) taken.push(row);
+      const isWithin = this.#areBoundsExact || row.value === DAMAGED;
+      if (!isWithin && row.key.compare(this.#to) >= 0) break;
+      if (isWithin || this.#from.compare(row.key) <= 0) taken.push(row);
     }
     return taken;
   }
@@ -47,11 +51,12 @@ export class RocksScan {
       const { done, value } = this.#rows.next();
       if (done === true) return undefined;
       const row = value as StoreRow;
-      if (row.key.compare(this.#from) > 0) this.#from = row.key;
+      if (this.#areBoundsExact || row.key.compare(this.#from) > 0) this.#from = row.key;
       return row;
     } catch (error) {
       if (!isCorruption(error)) throw error;
       const key = this.#from;
+      this.#areBoundsExact = false;
       this.#from = this.#readableBehind(key);
       this.#rows = this.#rowsFrom(this.#from);
       return { key, value: DAMAGED };
