@@ -26,6 +26,7 @@ test('on-disk kinds keep their numbers', (t) => {
     tree: 7,
     expiry: 8,
     strict: 9,
+    packed: 10,
   });
 });
 
