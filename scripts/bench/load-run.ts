@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { SLOT_COUNT } from '../../cluster/ring/slots.js';
 import { parseBenchmarkCsv } from './benchmark-csv.js';
+import { leadLast } from './lead-last.js';
 import type { Measurement } from './measurement.js';
 import { runMessages } from './message-load.js';
 import { isOfQueues, type Load, PLAIN, type Test } from './plan.js';
@@ -20,6 +21,22 @@ const BY_WORDS: Partial<Record<Test, readonly (string | number)[]>> = {
   MGET: ['MGET', ...Array.from({ length: 10 }, () => 'key:__rand_int__')],
 };
 
+/** The one key that a test of redis-benchmark uses. */
+const KEY_OF: Partial<Record<Test, string>> = {
+  LPUSH: 'mylist',
+  RPUSH: 'mylist',
+  LPOP: 'mylist',
+  RPOP: 'mylist',
+  LRANGE_100: 'mylist',
+  LRANGE_600: 'mylist',
+  XADD: 'mylist',
+  SADD: 'myset',
+  SPOP: 'myset',
+  HSET: 'myhash',
+  ZADD: 'myzset',
+  ZPOPMIN: 'myzset',
+};
+
 /** What the output calls a test, where it is not the test's own name. */
 const SHOWN_AS: Partial<Record<Test, string>> = {
   MSET: 'MSET (10 keys)',
@@ -29,9 +46,10 @@ const SHOWN_AS: Partial<Record<Test, string>> = {
 
 /**
  * Runs redis-benchmark once against 127.0.0.1:`port` with `requests` requests of one test of the load, or sends as many
- * transactions, messages or jobs. Gives what it measured; rejects with what it printed when it fails.
+ * transactions, messages or jobs. A test of one key goes to a node that holds it and is not its lead.
+ * Gives what it measured; rejects with what it printed when it fails.
  */
-export function runLoad(
+export async function runLoad(
   port: number,
   load: Load,
   test: Test,
@@ -39,7 +57,9 @@ export function runLoad(
   meter: Meter = (part) => part(),
 ): Promise<Measurement> {
   if (isOfQueues(test)) return runQueue(port, load, test, requests, meter);
-  return meter(() => runRequests(port, load, test, requests));
+  const key = KEY_OF[test];
+  const [asked] = key === undefined ? [port] : await leadLast(port, key);
+  return meter(() => runRequests(asked, load, test, requests));
 }
 
 async function runRequests(port: number, load: Load, test: Test, requests: number): Promise<Measurement> {

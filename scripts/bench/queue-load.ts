@@ -1,8 +1,7 @@
 /** Jobs of BullMQ, which is used as it comes. What prepares a run, and what clears its queue away, is not measured. */
 import { type Job, type JobsOptions, Queue, Worker } from 'bullmq';
-import slotOf from 'cluster-key-slot';
-import { Redis } from 'ioredis';
 import { within } from '../processes/wait.js';
+import { leadLast } from './lead-last.js';
 import { type Measurement, measured } from './measurement.js';
 import { type Load, PLAIN, type QueueTest } from './plan.js';
 
@@ -41,30 +40,13 @@ export async function runQueue(
   jobs: number,
   meter: Meter,
 ): Promise<Measurement> {
-  const run = new QueueRun(await portsInOrder(port), load, jobs, meter);
+  const run = new QueueRun(await leadLast(port, 'bull'), load, jobs, meter);
   try {
     const measurement = await within(Promise.race([RUNS[test](run), run.failure]), RUN_MS_MAX);
     if (measurement === undefined) throw new Error(`${test} did not end within ${RUN_MS_MAX} ms`);
     return measurement;
   } finally {
     await run.close();
-  }
-}
-
-/**
- * The nodes of a cluster, with the lead of `{bull}` last. Which node that is depends on the ports; so every run has its clients at the same
- * distance from their keys.
- */
-async function portsInOrder(port: number): Promise<readonly number[]> {
-  const client = new Redis(port, '127.0.0.1', { retryStrategy: null });
-  try {
-    if (!(await client.info('cluster')).includes('cluster_enabled:1')) return [port];
-    const slot = slotOf('bull');
-    const [, , ...nodes] = (await client.cluster('SLOTS')).find(([from, to]) => from <= slot && slot <= to) ?? [];
-    const [lead = port, ...others] = nodes.map(([, own]) => own);
-    return [...others, lead];
-  } finally {
-    client.disconnect();
   }
 }
 
