@@ -1,13 +1,16 @@
 /** Long collections that are open before a command needs them: at the next lead, and after an orderly stop. */
+import assert from 'node:assert/strict';
 import test from 'ava';
 import { STORAGE_KIND } from '../../cluster/storage/layout.js';
 import { BUSY_MS } from './busy.js';
+import { runCommand } from './command.js';
 import { readsOf } from './element-reads.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';
 import { STRICT_ROW } from './small-cluster.js';
 import { Story } from './story.js';
 
+const SEEDS = [1, 2, 3];
 const GONE_MS = 3_000;
 /** Long, where a small collection has 8. */
 const COUNT = 1_500;
@@ -20,14 +23,16 @@ class Board {
   readonly lead: Machine;
   readonly second: Machine;
   readonly third: Machine;
-  readonly #random = new Prng(1);
 
-  private constructor(readonly story: Story) {
+  private constructor(
+    readonly story: Story,
+    readonly random: Prng,
+  ) {
     [this.key, this.lead, this.second, this.third] = story.key();
   }
 
-  static async begin(): Promise<Board> {
-    const board = new Board(await Story.begin([STRICT_ROW], 3, { smallElementsMax: 8 }));
+  static async begin(seed = 1): Promise<Board> {
+    const board = new Board(await Story.begin([STRICT_ROW], 3, { smallElementsMax: 8 }), new Prng(seed));
     const { key, lead, scores, story } = board;
     await story.run(lead, 'zadd', key, ...[...scores].flatMap(([name, score]) => [`${score}`, name]));
     await story.run(lead, 'zrange', key, '0', '0');
@@ -47,8 +52,8 @@ class Board {
   /** Members come, go, and get other scores. */
   async change(through: Machine, times: number): Promise<void> {
     for (let left = times; left > 0; left--) {
-      const name = `m${this.#random.below(2 * COUNT)}`;
-      const score = this.#random.below(100);
+      const name = `m${this.random.below(2 * COUNT)}`;
+      const score = this.random.below(100);
       if (left % 3 === 0) {
         await this.story.run(through, 'zrem', this.key, name);
         this.scores.delete(name);
@@ -57,6 +62,23 @@ class Board {
         this.scores.set(name, (this.scores.get(name) ?? 0) + score);
       }
     }
+  }
+
+  /** As a script would: takes the first member, and puts it back further behind. `isUndone`: it takes all of that back. */
+  async rotate(through: Machine, isUndone: boolean): Promise<void> {
+    const { key, scores, story } = this;
+    const [first] = this.inOrder.split(' ');
+    const score = this.random.below(10_000);
+    const asked = story.transact(through, [key], async (within) => {
+      const undo = within.savepoint?.();
+      runCommand(within, ['zpopmin', key], (_failure, popped) => {
+        runCommand(within, ['zadd', key, `${score}`, popped.split(' ')[0]], () => undefined);
+      });
+      if (isUndone) undo?.();
+    });
+    await story.until('the transaction ends', () => asked.answer !== undefined);
+    assert.equal(asked.answer, 'done');
+    if (!isUndone) scores.set(first, score);
   }
 }
 
@@ -212,3 +234,34 @@ test.serial('fields of a long hash expire after a restart', async (t) => {
   await story.pass(GONE_MS);
   t.false((await story.run(lead, 'hkeys', key)).split(' ').includes('f7'));
 });
+
+for (const seed of SEEDS) {
+  test.serial(
+    `seed ${seed}: a sorted set is right while commands and scripts change it, and nodes stop, die and return`,
+    async (t) => {
+      t.timeout(BUSY_MS);
+      const board = await Board.begin(seed);
+      const { random, story } = board;
+      let away: Machine | undefined;
+      for (let step = 0; step < 40; step++) {
+        const through = (): Machine => random.pick(story.machines.filter((machine) => machine !== away));
+        for (let left = random.below(4); left > 0; left--) {
+          await board.rotate(through(), random.below(4) === 0);
+          await story.pass(random.below(150));
+          await board.change(through(), random.below(10));
+        }
+        t.is(await board.shown(through()), board.inOrder, `step ${step}`);
+        if (step % 3 !== 0) continue;
+        if (away !== undefined) {
+          await start(story, [away]);
+          away = undefined;
+        } else {
+          away = through();
+          if (random.below(3) === 0) away.crash('process');
+          else await stop(story, [away]);
+        }
+        await story.pass(away === undefined ? GONE_MS : random.below(GONE_MS) + 500);
+      }
+    },
+  );
+}
