@@ -60,7 +60,7 @@ test.serial('HISTORY adds up the nodes, and marks what became of them', async (t
   const blocked = await report<HistoryReport>(port, 'HISTORY', 'COMMAND', 'wait');
   const at = blocked.p50Us.findIndex((us) => us !== null);
   t.true((blocked.p50Us[at] ?? 0) > BLOCKED_S * 0.95e6);
-  const all = await report<HistoryReport>(port, 'HISTORY');
+  const all = await reportWhen<HistoryReport>(port, 'HISTORY', (told) => marksOf(told, ids[1]).includes('changed'));
   t.not(all.p999Us[at], blocked.p50Us[at]);
   const bounded = all.nodes.find(({ id }) => id === ids[1]);
   t.like(bounded, { memoryMaxBytes: 64 * 2 ** 20, evicts: true, memoryFullInS: null });

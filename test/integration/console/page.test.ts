@@ -74,7 +74,8 @@ test.serial('a node is killed and comes back, a fourth joins, and the page tells
   await shown(page, 'Memory', /MB of .* [MGT]B/);
   await page.getByRole('link', { name: 'MSET' }).click();
   await shown(page, 'Latency', 'p99.9');
-  t.is(await page.getByLabel('command').inputValue(), 'mset');
+  const chosen = page.getByLabel('command');
+  await waitUntil('MSET is chosen', READY_MS, async () => (await chosen.inputValue()) === 'mset' || 'another one is');
 
   await cluster.node(0).kill();
   await verdict(page, 'This node does not answer');

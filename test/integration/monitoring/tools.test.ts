@@ -14,7 +14,8 @@ const STRINGS = Array.from({ length: 300 }, (_, at) => `key:${at}`);
 const COLLECTIONS = ['hash', 'list', 'set', 'stream', 'zset'];
 const KEYS = [...STRINGS, ...COLLECTIONS].sort();
 
-const cluster = await TestCluster.start({ args: ['--slowlog-log-slower-than', '0'] });
+// Each node counts keys by itself, so all have to have them.
+const cluster = await TestCluster.start({ args: ['--slowlog-log-slower-than', '0', '--w', '3'] });
 const { port } = cluster.node(0);
 const plain = new Redis(port, HOST);
 test.after.always(async () => {
