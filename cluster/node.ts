@@ -33,7 +33,7 @@ import { CatchUp } from './coordinator/leading/catch-up.js';
 import { answerEarlier } from './coordinator/leading/earlier-versions.js';
 import { KeyLines } from './coordinator/leading/key-lines.js';
 import { Leads } from './coordinator/leading/leads.js';
-import { answerOnBehalf, answerRelay } from './coordinator/leading/relay.js';
+import { answerOnBehalf, answerRelay, askAnyway } from './coordinator/leading/relay.js';
 import { Turns } from './coordinator/leading/turns.js';
 import { UnreadTogether } from './coordinator/leading/unread-together.js';
 import { Routes } from './coordinator/routes.js';
@@ -458,7 +458,9 @@ export class ClusterNode {
       new SignOfLife(world.timers, identity, tombstoneGraceMs),
       new StampRounds(world, this.peers, this.#coordination.forwarding),
       ...(this.transfer === undefined ? [] : [this.transfer]),
-      ...(gossip ? [gossip.over(gossipLinks(this.peers, () => identity.actor))] : []),
+      ...(gossip
+        ? [gossip.over(gossipLinks(this.peers, () => identity.actor, askAnyway.bind(undefined, this.#leads)))]
+        : []),
     ];
     this.#windows = new KeyWindows(world, replica, hashOfCluster(options.secret));
     const scanAnswers = new ScanAnswers(world, replica, keyspaces, partitionCount, this.#windows);

@@ -1,5 +1,5 @@
 /** How the membership reaches other nodes: over links that this node keeps, and at addresses without a known node. */
-import { ask, type CallFault } from '../background/peer-calls.js';
+import type { CallFault } from '../background/peer-calls.js';
 import type { PeerAddress } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
 import type { NodeId } from '../ring/ring.js';
@@ -36,7 +36,15 @@ export interface ContactedNode {
  */
 export type Contact = (address: PeerAddress, as: NodeId) => Promise<ContactedNode | string>;
 
-export function gossipLinks(peers: { get(id: NodeId): Peer | undefined }, ownActor: () => ActorId): GossipLinks {
+/**
+ * `ask` goes through a third node where need be. Who is to lead a partition first compares the members with the old lead, also if the two can't
+ * see each other: else both would lead.
+ */
+export function gossipLinks(
+  peers: { get(id: NodeId): Peer | undefined },
+  ownActor: () => ActorId,
+  ask: (peer: Peer, kind: number, body: Buffer) => Promise<Buffer | CallFault>,
+): GossipLinks {
   return {
     isReachable: (id) => peers.get(id)?.reachable() === true,
     isElsewhere: (id) => peers.get(id)?.isElsewhere === true,

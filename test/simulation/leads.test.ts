@@ -38,3 +38,8 @@ for (const [what, options] of Object.entries(FOUND)) {
     t.deepEqual((await simulateLeads({ ...options, ...AS_FOUND })).violations, []);
   });
 }
+
+test.serial('nothing is lost where a node that joins takes keys from a lead that only others can reach', async (t) => {
+  t.timeout(BUSY_MS);
+  t.deepEqual((await simulateLeads({ seed: 29_576, durationMs: 4_000 })).violations, []);
+});
