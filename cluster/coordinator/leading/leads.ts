@@ -312,9 +312,10 @@ export class Leads implements KnowsLeads {
     this.#wholeAt = this.#stamp;
   }
 
-  /** Directly, or through somebody else. Who is in and has no link that counts yet is so too: it may lead in this node's place. */
+  /** Directly, or through somebody else. Who is in is so too while its link does not count yet, or was just lost: it may lead in this node's place. */
   #isInReach(peer: Peer): boolean {
-    const isAwaited = (peer.version() === undefined || peer.isOnTrial()) && this.#standings.isIn(peer.id);
+    const isUnsure = peer.version() === undefined || peer.isOnTrial() || this.#lostLinks.isUnsure(peer.id);
+    const isAwaited = isUnsure && this.#standings.isIn(peer.id);
     return peer.reachable() || this.via(peer.id) !== undefined || isAwaited;
   }
 

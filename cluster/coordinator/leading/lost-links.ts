@@ -28,6 +28,8 @@ export class LostLinks {
   readonly #around: LinksAround;
   readonly #standing: FindsOut;
   readonly #lost = new Set<NodeId>();
+  /** Those of them of which the others have not answered yet. */
+  readonly #unsure = new Set<NodeId>();
   /** Who reaches those. */
   readonly #via = new Map<NodeId, Peer>();
   #isStopped = false;
@@ -47,15 +49,22 @@ export class LostLinks {
     return via?.reachable() === true && this.#around.others.get(id)?.reachable() !== true ? via : undefined;
   }
 
+  /** Whether the link was lost so lately that nobody knows yet if others reach the node. */
+  isUnsure(id: NodeId): boolean {
+    return this.#unsure.has(id);
+  }
+
   /** There is no link. Asks until there is one, or the node is out. */
   async lost(peer: Peer): Promise<void> {
     const { id } = peer;
     if (this.#lost.has(id)) return;
     this.#lost.add(id);
+    this.#unsure.add(id);
     const { others, world, writersMin } = this.#around;
     while (!peer.reachable() && others.get(id) === peer && this.#standing.isIn(id) && !this.#isStopped) {
       const asked = [...others.values()].filter((other) => other.reachable());
       const answers = await Promise.all(asked.map((other) => asksFor(other, id)));
+      this.#unsure.delete(id);
       if (peer.reachable()) break;
       const via = asked.find((_other, at) => answers[at] === true);
       if (via === undefined) this.#via.delete(id);
@@ -70,6 +79,7 @@ export class LostLinks {
       await new Promise<void>((resolve) => void world.timers.after(LOST_AGAIN_MS, resolve));
     }
     this.#lost.delete(id);
+    this.#unsure.delete(id);
     this.#via.delete(id);
   }
 

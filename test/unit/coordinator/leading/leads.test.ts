@@ -198,6 +198,24 @@ test('a node whose link is lost is out once nobody in reach gets an answer of it
   t.deepEqual(became, ['begun']);
 });
 
+test('a node whose link was just lost may still lead: nobody takes its keys before others have looked for it', async (t) => {
+  const node = await LeadingNode.settled();
+  const [first, second] = peersOf(node);
+  const [own, ofPeer, ...others] = node.membership.ring().owners;
+  if (own === undefined || ofPeer === undefined) throw new Error('there are four partitions');
+  first.turn(false);
+  const [looking] = node.questions(second);
+  node.membership.change({ owners: [ofPeer, own, ...others] });
+  const { became } = node.change(SLOT_OF_PEER);
+  for (const { message, sent } of node.questions(second)) if (message.kind === 'note') sent.reply(noteOf([]));
+  await node.world.timers.advance(TELL_AGAIN_MS);
+  t.deepEqual(became, []);
+  looking?.sent.reply(Buffer.of(0));
+  await node.world.timers.advance(TELL_AGAIN_MS);
+  await node.note(second);
+  t.deepEqual(became, ['begun']);
+});
+
 test('a node that is cut off from all others says of nobody that he is out, as it could write nothing', async (t) => {
   const node = await LeadingNode.settled();
   for (const peer of node.peers) peer.turn(false);
