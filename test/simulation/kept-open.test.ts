@@ -120,6 +120,22 @@ test.serial('when leads die one after the other, each next one has the sorted se
   t.true(atThird() >= board.scores.size / 2, 'the third is next now');
 });
 
+test.serial('the next lead opens a sorted set that has taken the place of the one it had', async (t) => {
+  t.timeout(BUSY_MS);
+  const board = await Board.begin();
+  const { story, key, lead, second, scores } = board;
+  await story.run(lead, 'del', key);
+  for (const [name, score] of scores) scores.set(name, -score - 1);
+  await story.run(lead, 'zadd', key, ...[...scores].flatMap(([name, score]) => [`${score}`, name]));
+  await story.run(lead, 'zrange', key, '0', '0');
+  await story.pass(GONE_MS);
+  const atSecond = rowsRead(second);
+  lead.crash('process');
+  await story.pass(GONE_MS);
+  t.is(await board.shown(second), board.inOrder);
+  t.is(atSecond(), 0);
+});
+
 test.serial('the next lead has what was written while it opened the collection', async (t) => {
   t.timeout(BUSY_MS);
   const board = await Board.begin();

@@ -258,9 +258,12 @@ export class KeptOpen implements KeepsOpen {
   }
 
   async #followAll(): Promise<void> {
+    const { elements } = this.#node.replica;
     for (const { open } of [...this.#kept.values()]) {
-      const isFollowed = this.#node.replica.elements.isFollowed(open.address, open.changed);
-      if (open.changed.size > 0 || !isFollowed) await this.#followUnused(open);
+      const { address, changed, summary } = open;
+      // Rows that come with a new head are not among the changed ones.
+      const isStill = changed.size === 0 && isSame(summary, elements.knownSummary(address));
+      if (!isStill || !elements.isFollowed(address, changed)) await this.#followUnused(open);
     }
   }
 
