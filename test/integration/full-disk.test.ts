@@ -28,19 +28,23 @@ for (const valueBytes of VALUE_BYTES) {
         await node.ready(0, READY_MS);
         const client = new Redis(node.port, '127.0.0.1');
         client.on('error', () => undefined);
+        t.teardown(() => client.disconnect());
         return client;
       };
       const writer = await start();
       const value = randomBytes(valueBytes);
       const taken: string[] = [];
-      for (let refused = 0, next = 0; refused < AT_ONCE; ) {
+      let refusals: string[] = [];
+      // Room comes back whenever a part of the journal is settled. So it writes until it has seen both signs of a full disk together.
+      const isFull = async (): Promise<boolean> =>
+        refusals.length === AT_ONCE && /\r\nstore_disk_nearly_full:1\r/.test(await writer.info('persistence'));
+      for (let next = 0; !(await isFull()); ) {
         const keys = Array.from({ length: AT_ONCE }, () => `key:${next++}`);
         const answers = await Promise.allSettled(keys.map((key) => writer.set(key, value)));
         for (const [at, { status }] of answers.entries()) if (status === 'fulfilled') taken.push(keys[at] ?? '');
-        refused = answers.filter(({ status }) => status === 'rejected').length;
+        refusals = answers.flatMap((answer) => (answer.status === 'rejected' ? String(answer.reason) : []));
       }
-      await t.throwsAsync(writer.set('one more', value), { message: /^IOERR .*ENOSPC/ });
-      t.regex(await writer.info('persistence'), /\r\nstore_disk_nearly_full:1\r/);
+      t.regex(refusals[0], /^ReplyError: IOERR .*ENOSPC/);
       t.true(taken.length > AT_ONCE);
       await node.kill();
       writer.disconnect();
