@@ -312,7 +312,7 @@ export class Leads implements KnowsLeads {
     this.#wholeAt = this.#stamp;
   }
 
-  /** Directly, or through somebody else. Who is in is so too while its link does not count yet, or was just lost: it may lead in this node's place. */
+  /** Directly, or through somebody else. A node that is in also counts while its link is not sure: it may lead in this node's place. */
   #isInReach(peer: Peer): boolean {
     const isUnsure = peer.version() === undefined || peer.isOnTrial() || this.#lostLinks.isUnsure(peer.id);
     const isAwaited = isUnsure && this.#standings.isIn(peer.id);

@@ -28,7 +28,7 @@ export class LostLinks {
   readonly #around: LinksAround;
   readonly #standing: FindsOut;
   readonly #lost = new Set<NodeId>();
-  /** Those of them of which the others have not answered yet. */
+  /** The lost nodes about which the others have not answered yet. */
   readonly #unsure = new Set<NodeId>();
   /** Who reaches those. */
   readonly #via = new Map<NodeId, Peer>();
