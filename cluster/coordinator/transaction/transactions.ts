@@ -11,7 +11,9 @@ import { Sending } from './sending.js';
 import type { TakenKey } from './taken.js';
 
 class SharedTransaction implements PlaceInLine {
+  /** Those that have not begun. */
   readonly operations: JointOperation[] = [];
+  /** Not its first transaction: that would keep all later ones in memory, for as long as a queue is busy. */
   readonly line: object;
   readonly at: number;
   hasBegun = false;
@@ -20,7 +22,7 @@ class SharedTransaction implements PlaceInLine {
   next: SharedTransaction | undefined;
 
   constructor(before?: SharedTransaction) {
-    this.line = before?.line ?? this;
+    this.line = before?.line ?? {};
     this.at = before === undefined ? 0 : before.at + 1;
   }
 
@@ -84,9 +86,10 @@ export class Transactions implements RunsOperations {
 
   async #begin(shared: SharedTransaction): Promise<void> {
     shared.hasBegun = true;
-    await this.#sending.run(shared.operations);
+    const operations = shared.operations.splice(0);
+    await this.#sending.run(operations);
     shared.hasEnded = true;
-    for (const { keys } of shared.operations) {
+    for (const { keys } of operations) {
       for (const { address } of keys) if (this.#shared.get(address.name) === shared) this.#shared.delete(address.name);
     }
     if (shared.next !== undefined) void this.#begin(shared.next);
