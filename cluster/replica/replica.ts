@@ -317,7 +317,7 @@ export class Replica {
 
   /** Whether the key is being read from the store, so that operations on it wait. */
   isLoading(address: Address): boolean {
-    return this.#cache.glimpse(address)?.loading === true;
+    return this.#loader.loadsInFlight > 0 && this.#cache.glimpse(address)?.loading === true;
   }
 
   /** Lets go of what has expired by now of the entry. */

@@ -13,11 +13,16 @@
  * An element lies in the partition and the keyspace of its owner. So the elements of an owner follow each other in the
  * order of a partition's rows, by their names.
  */
-import { type Partition, partitionOf, slotOf } from './slots.js';
+import { hashOfShort, isTextOf } from '../short-bytes.js';
+import { type Partition, partitionOf, type Slot, slotOf } from './slots.js';
 
 /** Stored databases: `db` of an owner is below that. */
 export const DB_COUNT = 128;
 const OWNER_LENGTH_BYTES = 3;
+const USUAL_BYTES_MAX = 128;
+const USUAL_COUNT = 1024;
+/** See `Address.ofUsual`. By a hash of the key. */
+const usual = new Array<{ readonly slot: Slot; readonly address: Address } | undefined>(USUAL_COUNT).fill(undefined);
 
 export class Address {
   readonly partition: Partition;
@@ -36,6 +41,20 @@ export class Address {
   /** The address of a key that came as bytes. */
   static of(db: number, key: Buffer, partitionCount: number): Address {
     return new Address(partitionOf(slotOf(key), partitionCount), db, key.toString('latin1'));
+  }
+
+  /** The same, for keys that come again and again, as those of scripts do. They share their texts, which maps then hash only once. */
+  static ofUsual(db: number, key: Buffer, partitionCount: number): Address {
+    if (key.length > USUAL_BYTES_MAX) return Address.of(db, key, partitionCount);
+    const place = hashOfShort(key, 0, key.length) & (USUAL_COUNT - 1);
+    let known = usual[place];
+    if (known?.address.db !== db || !isTextOf(known.address.key, key, 0, key.length)) {
+      known = { slot: slotOf(key), address: new Address(0 as Partition, db, key.toString('latin1')) };
+      usual[place] = known;
+    }
+    const address = new Address(partitionOf(known.slot, partitionCount), db, known.address.key);
+    address.#name = known.address.name;
+    return address;
   }
 
   /** The same key in another database. */

@@ -30,16 +30,18 @@ export function readActor(bytes: Buffer, offset: number): ActorId {
   return actor;
 }
 
-/** Nearly all that a node writes names one actor. */
-const lastWritten: { actor: string; bytes: Buffer } = { actor: '', bytes: Buffer.alloc(0) };
+/** Of those that were written lately. */
+const written = new Map<ActorId, Buffer>();
 
 /** Writes the 8 bytes of an actor at `offset`. Returns where they end. */
 export function writeActor(bytes: Buffer, offset: number, actor: ActorId): number {
-  if (actor !== lastWritten.actor) {
-    lastWritten.actor = actor;
-    lastWritten.bytes = actorBytes(actor);
+  let known = written.get(actor);
+  if (known === undefined) {
+    if (written.size >= LATELY) written.clear();
+    known = actorBytes(actor);
+    written.set(actor, known);
   }
-  copyShort(lastWritten.bytes, 0, bytes, offset, ACTOR_BYTES);
+  copyShort(known, 0, bytes, offset, ACTOR_BYTES);
   return offset + ACTOR_BYTES;
 }
 

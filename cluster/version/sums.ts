@@ -6,7 +6,8 @@
  *   bytes:  when it was set: actor 8 bytes, counter u64 | A u8 | A × (actor 8 bytes | counter u64 | length u8, total as text)
  * ```
  */
-import { ACTOR_BYTES, type ActorId, readActor } from './actor.js';
+import { binaryText, writeText } from '../short-bytes.js';
+import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
 import { NEVER_WRITTEN } from './counter.js';
 import { decimalText, parseDecimal, unitsAt } from './decimal.js';
 import { type Dot, hasSeen, newerDotFirst, type VersionVector } from './object.js';
@@ -41,6 +42,8 @@ interface Arithmetic {
 const EPOCH_BYTES = ACTOR_BYTES + 8;
 const ACTORS_MAX = 64;
 const AMOUNT_BYTES_MAX = 255;
+/** Two of these add up exactly as doubles. */
+const SHORT_INTEGER = /^-?\d{1,15}$/;
 
 const DOUBLES: Arithmetic = {
   read: (value) => String(value.readDoubleLE(0)),
@@ -58,6 +61,7 @@ const DECIMALS: Arithmetic = {
   read: (value) => value.toString('latin1'),
   write: (amount) => Buffer.from(amount, 'latin1'),
   add(a, b) {
+    if (SHORT_INTEGER.test(a) && SHORT_INTEGER.test(b)) return String(Number(a) + Number(b));
     const [x, y] = [decimal(a), decimal(b)];
     const scale = x.scale === 0 ? y.scale : x.scale;
     return decimalText({ units: unitsAt(x, scale) + unitsAt(y, scale), scale });
@@ -124,11 +128,17 @@ export function withoutRemoved<T extends Summed>(type: string, element: T, other
 }
 
 export function encodeSums({ epoch, totals }: Sums): Buffer {
-  const parts = [encodeDot(epoch), Buffer.of(totals.size)];
-  for (const [actor, { counter, amount }] of [...totals].sort(([a], [b]) => (a < b ? -1 : 1))) {
-    parts.push(encodeDot({ actor, counter }), Buffer.of(amount.length), Buffer.from(amount, 'latin1'));
+  const inOrder = [...totals].sort(([a], [b]) => (a < b ? -1 : 1));
+  const size = inOrder.reduce((sum, [, { amount }]) => sum + EPOCH_BYTES + 1 + amount.length, EPOCH_BYTES + 1);
+  const bytes = Buffer.allocUnsafe(size);
+  let at = writeDot(bytes, 0, epoch.actor, epoch.counter);
+  bytes[at++] = totals.size;
+  for (const [actor, { counter, amount }] of inOrder) {
+    at = writeDot(bytes, at, actor, counter);
+    bytes[at++] = amount.length;
+    at = writeText(amount, bytes, at);
   }
-  return Buffer.concat(parts);
+  return bytes;
 }
 
 /** Undefined: the bytes are no sums. */
@@ -142,7 +152,7 @@ export function decodeSums(bytes: Buffer): Sums | undefined {
     const { actor, counter } = decodeDot(bytes, at);
     at = end + bytes.readUInt8(end - 1);
     if (at > bytes.length) return undefined;
-    totals.set(actor, { counter, amount: bytes.toString('latin1', end, at) });
+    totals.set(actor, { counter, amount: binaryText(bytes, end, at) });
   }
   return at === bytes.length ? { epoch: decodeDot(bytes, 0), totals } : undefined;
 }
@@ -165,11 +175,10 @@ export function summedFault(bytes: Buffer): string | undefined {
   return isWhole ? undefined : 'the number of an element is cut off';
 }
 
-function encodeDot({ actor, counter }: Dot): Buffer {
-  const bytes = Buffer.alloc(EPOCH_BYTES);
-  bytes.write(actor, 0, 'hex');
-  writeU64(bytes, ACTOR_BYTES, counter);
-  return bytes;
+/** Returns where it ends. */
+function writeDot(bytes: Buffer, at: number, actor: ActorId, counter: number): number {
+  writeU64(bytes, writeActor(bytes, at, actor), counter);
+  return at + EPOCH_BYTES;
 }
 
 function decodeDot(bytes: Buffer, at: number): Dot {

@@ -6,6 +6,7 @@ import type { Keys, LongRead } from '../../cluster/coordinator/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { KeyHeld } from '../../cluster/ports/commands.js';
 import type { Address } from '../../cluster/ring/address.js';
+import { binaryText, bytesOfText } from '../../cluster/short-bytes.js';
 import { type ObjectBytes, siblingsIn } from '../../cluster/version/codec.js';
 import type { CollectionType } from '../../cluster/version/collection.js';
 import { foldSiblings } from '../../cluster/version/folded.js';
@@ -237,7 +238,7 @@ export function runFunction(
   read: LongRead | undefined,
   answered: (answer: Answered) => void,
 ): void {
-  const args = words.map((word) => (typeof word === 'string' ? Buffer.from(word, 'latin1') : word));
+  const args = words.map((word) => (typeof word === 'string' ? bytesOfText(word) : word));
   const done: CommandDone = (failure, reply = NO_REPLY) => {
     if (failure !== undefined) answered(failure);
     else if (reply[0] === ERROR) answered({ error: reply.toString('latin1', 1, reply.length - 2) });
@@ -249,7 +250,7 @@ export function runFunction(
 /** The number that a command such as `llen` answers. So nobody has to see a whole collection. */
 export function* countStep(keys: Keys, address: Address, words: readonly (Buffer | string)[]): Steps<Counted> {
   const answer = yield* functionStep(keys, address, words);
-  return Buffer.isBuffer(answer) ? { count: Number(answer.toString('latin1', 1, answer.length - 2)) } : answer;
+  return Buffer.isBuffer(answer) ? { count: Number(binaryText(answer, 1, answer.length - 2)) } : answer;
 }
 
 type Counted = { readonly count: number } | Failure | ErrorText;

@@ -1,5 +1,5 @@
 /** HOT PATH. */
-import { copyOf } from '../../cluster/short-bytes.js';
+import { copyOf, sharedCopyOf } from '../../cluster/short-bytes.js';
 import { spareMemory } from '../../cluster/spare-memory.js';
 import {
   REPLY_BUFFERS_KEPT,
@@ -11,6 +11,8 @@ import {
 
 /** Up to this length a copying loop is faster than `Buffer.copy`. */
 export const LOOP_BYTES_MAX = 48;
+/** Replies such as `:1`, `+OK` and `$-1`. */
+const SHARED_BYTES_MAX = 5;
 const NOTHING = Buffer.alloc(0);
 const UNBOUNDED = { outputBytesMax: Number.POSITIVE_INFINITY };
 
@@ -67,10 +69,10 @@ export abstract class ReplyMemory {
     return bytes === NOTHING ? undefined : bytes;
   }
 
-  /** A copy of all that was written, which is then forgotten. */
+  /** A copy of all that was written, which is then forgotten. Nobody may change it. */
   takeAll(): Buffer {
     if (this.chunks === undefined) {
-      const few = copyOf(this.bytes, 0, this.filled);
+      const few = (this.filled <= SHARED_BYTES_MAX ? sharedCopyOf : copyOf)(this.bytes, 0, this.filled);
       const memory = this.dropFirst();
       if (memory !== undefined) this.pool.give(memory);
       return few;

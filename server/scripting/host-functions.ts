@@ -116,10 +116,9 @@ export class HostFunctions {
     const { L, lua: api } = this.#lua;
     const args: Buffer[] = [];
     for (let at = 1; at <= count; at++) {
-      const type = api.lua_type(L, at);
-      const argument = type === TYPE.number ? bytesOfText(doubleText(api.lua_tonumber(L, at))) : this.#lua.bytesAt(at);
-      if (argument === undefined) return undefined;
-      args.push(argument);
+      const text = this.#lua.stringArgument(at);
+      if (text === undefined && api.lua_type(L, at) !== TYPE.number) return undefined;
+      args.push(text ?? bytesOfText(doubleText(api.lua_tonumber(L, at))));
     }
     return args;
   }

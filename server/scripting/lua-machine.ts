@@ -5,7 +5,7 @@
  * Errors travel as in C: `lua_error` throws, and the nearest `pcall` in Lua catches. A function given to Lua may therefore
  * be left by an exception, which it must let through.
  */
-import { copyBytes, copyOf, writeText } from '../../cluster/short-bytes.js';
+import { copyBytes, copyOf, sharedCopyOf, writeText } from '../../cluster/short-bytes.js';
 import { readU16, readU32 } from '../../cluster/version/words.js';
 
 /** A Lua state: a pointer. */
@@ -89,6 +89,12 @@ const WATCH_INSTRUCTIONS = 1_000;
 /** Where a `lua_State` has `nCcalls` and `baseCcalls`, of 16 bits each. The API does not tell them. */
 const C_CALLS_AT = 52;
 const BASE_C_CALLS_AT = 54;
+/** Where it has `base`; the size of a value there, and where that has its type; where a string has its length and its bytes. */
+const BASE_AT = 12;
+const VALUE_BYTES = 16;
+const TYPE_AT = 8;
+const LENGTH_AT = 12;
+const TEXT_AT = 16;
 const PAGE_BYTES = 65_536;
 const SCRATCH_BYTES = 4096;
 /** What system calls answer: no such function. */
@@ -208,6 +214,15 @@ export class LuaMachine {
   bytesAt(index: number): Buffer | undefined {
     const start = this.lua.lua_tolstring(this.L, index, this.#scratch);
     return start === 0 ? undefined : copyOf(this.bytes, start, start + readU32(this.bytes, this.#scratch));
+  }
+
+  /** The argument at `place`, from 1 to `lua_gettop`, if it is a string. It is read without a call into Lua. Nobody may change it. */
+  stringArgument(place: number): Buffer | undefined {
+    const { bytes } = this;
+    const value = readU32(bytes, this.L + BASE_AT) + (place - 1) * VALUE_BYTES;
+    if (bytes[value + TYPE_AT] !== TYPE.string) return undefined;
+    const text = readU32(bytes, value);
+    return sharedCopyOf(bytes, text + TEXT_AT, text + TEXT_AT + readU32(bytes, text + LENGTH_AT));
   }
 
   textAt(index: number): string | undefined {

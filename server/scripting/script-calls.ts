@@ -1,6 +1,5 @@
 /** What a script asks for by `redis.call`: the same handlers as for clients, on the keys of the script's transaction. */
 import type { Keys } from '../../cluster/coordinator/keys.js';
-import { binaryText } from '../../cluster/short-bytes.js';
 import { denialOf } from '../acl/permission.js';
 import type { Command } from '../catalogue/command-table.js';
 import { answersAtOnce } from '../catalogue/described-command.js';
@@ -37,7 +36,7 @@ export interface ScriptRights {
   /** Takes the messages that it publishes. */
   readonly outbox: Outgoing[];
   /** Hears of the first keys of commands. */
-  readonly uses: (key: string) => void;
+  readonly uses: (key: Buffer) => void;
   readonly record: ScriptRecord;
 }
 
@@ -93,7 +92,7 @@ export class ScriptCalls implements ScriptHost {
     if (connection.tracker !== undefined) this.#server.tracking.reads(connection, connection.tracker, args);
     connection.session = this.#keys;
     connection.outbox = this.#rights.outbox;
-    if (args[1] !== undefined) this.#rights.uses(binaryText(args[1]));
+    if (args[1] !== undefined) this.#rights.uses(args[1]);
     connection.selected = this.#selected;
     if (this.#server.events.areOn) connection.session = this.#server.events.watched(connection, command);
     (command.row.run as Handler)({ server: this.#server, connection, args, slot });

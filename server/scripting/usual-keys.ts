@@ -3,6 +3,7 @@
  * taken from the beginning. Such names follow from others: `queue:wait` and the argument `7` give `queue:7:lock`. Where a number is none of
  * the arguments, such as that of a new job, it follows on the last one.
  */
+import { binaryText } from '../../cluster/short-bytes.js';
 
 /** How a name is made: the beginning of a key, what joins it to a middle, the middle, and the rest. */
 interface Form {
@@ -53,7 +54,7 @@ export class UsualKeys {
   /** By the name without its number. */
   readonly #numbers = new Map<string, Numbers>();
 
-  expect(script: string, keys: readonly string[], args: readonly string[]): Expected {
+  expect(script: string, keys: readonly string[], args: readonly Buffer[]): Expected {
     const names = new Set<string>();
     const given: { readonly name: string; readonly number: number; readonly numbers: Numbers }[] = [];
     for (const { key, tail, joint, middle, suffix, seen } of this.#forms.get(script) ?? []) {
@@ -66,16 +67,22 @@ export class UsualKeys {
         given.push({ name: start + number + suffix, number, numbers });
         names.add(start + number + suffix);
       } else if (middle === 'nothing') names.add(start + suffix);
-      else if (middle !== 'next number' && args[middle] !== undefined) names.add(start + args[middle] + suffix);
+      else if (middle !== 'next number' && args[middle] !== undefined)
+        names.add(start + binaryText(args[middle]) + suffix);
     }
-    for (const key of keys) names.delete(key);
+    if (names.size > 0) for (const key of keys) names.delete(key);
     let namesAll = true;
     return {
       mayNeedMore: (this.#naming.get(script) ?? 0) < NAMING_RUNS_MIN,
       names: [...names],
       lacked: (missing) => {
         namesAll = false;
-        this.#lacked(script, keys, args, missing);
+        this.#lacked(
+          script,
+          keys,
+          args.map((word) => binaryText(word)),
+          missing,
+        );
       },
       ended: (isUsed) => {
         if (namesAll && ![...names].some(isUsed)) this.#naming.set(script, (this.#naming.get(script) ?? 0) + 1);

@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { binaryText, bytesOfText, copyOf } from '../../cluster/short-bytes.js';
+import { binaryText, bytesOfText, copyOf, sharedCopyOf } from '../../cluster/short-bytes.js';
 
 test('short and long texts are read, written and copied as Buffer does it, whatever was read before', (t) => {
   const parts = fc.tuple(fc.uint8Array({ maxLength: 120, size: 'max' }), fc.nat(120), fc.nat(120));
@@ -19,4 +19,11 @@ test('short and long texts are read, written and copied as Buffer does it, whate
   );
   // These have one hash.
   t.deepEqual([binaryText(Buffer.from('Aa')), binaryText(Buffer.from('BB'))], ['Aa', 'BB']);
+});
+
+test('a shared copy has the bytes that were asked for, and keeps them when others take its place', (t) => {
+  const [first, again, clash] = ['Aa', 'Aa', 'BB'].map((text) => sharedCopyOf(Buffer.from(`-${text}-`), 1, 3));
+  t.is(again, first);
+  t.deepEqual([first, clash].map(String), ['Aa', 'BB']);
+  for (const length of [0, 48, 49]) t.deepEqual(sharedCopyOf(Buffer.alloc(60, 7), 0, length), Buffer.alloc(length, 7));
 });

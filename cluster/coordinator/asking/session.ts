@@ -94,6 +94,11 @@ export class Session implements Keys {
     return Address.of(db, key, this.#node.routes.partitionCount);
   }
 
+  /** See `Address.ofUsual`. */
+  usualAddressOf(db: number, key: Buffer): Address {
+    return Address.ofUsual(db, key, this.#node.routes.partitionCount);
+  }
+
   /** Reads a key. `done` gets `state` back. It may be called during this call. */
   get<T>(address: Address, state: T, done: ReadDone<T>): void {
     if (this.#isStrict(address)) {

@@ -60,7 +60,8 @@ export function heldOf(
     const { address, reads } = each;
     const object = reads && replica.serves(address.partition) ? replica.peek(address) : undefined;
     if (object === undefined) return each;
-    return { ...each, held: { fingerprint: object === null ? 0 : replica.fingerprint(address, object), atUs } };
+    const fingerprint = object === null ? 0 : replica.fingerprint(address, object);
+    return { address, reads, rows: each.rows, isStrict: each.isStrict === true, held: { fingerprint, atUs } };
   });
   return { stamp: { process, sentUs: atUs, withinMs }, wanted: held };
 }

@@ -8,7 +8,7 @@
 
 import type { Failure } from '../../failure.js';
 import { type CommandRequest, NotRead, type OpenKey } from '../../ports/commands.js';
-import type { Address } from '../../ring/address.js';
+import { Address } from '../../ring/address.js';
 import { readActor } from '../../version/actor.js';
 import { newestKind, type Written } from '../../version/encoded.js';
 import { COLLECTION } from '../../version/kinds.js';
@@ -74,7 +74,7 @@ export class View implements Keys {
   }
 
   addressOf(db: number, key: Buffer): Address {
-    return this.#session.addressOf(db, key);
+    return Address.ofUsual(db, key, this.#node.routes.partitionCount);
   }
 
   get<T>(address: Address, state: T, done: ReadDone<T>): void {

@@ -1,4 +1,6 @@
 /** Numbers with a fraction, as `strtod` in C reads them. */
+import { binaryText } from '../../../cluster/short-bytes.js';
+
 export const NOT_A_FLOAT = 'ERR value is not a valid float';
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 const HEXADECIMAL = /^([+-]?)0x(?:([\da-f]+)(?:\.([\da-f]*))?|\.([\da-f]+))(?:p([+-]?\d+))?$/i;
@@ -8,7 +10,7 @@ const BLANKS = /^[ \t-\r]+/;
 
 /** Undefined if Redis answers `NOT_A_FLOAT`: also where a number is too great or too small for 64 bits. */
 export function parseDouble(argument: Buffer): number | undefined {
-  const text = argument.toString('latin1');
+  const text = binaryText(argument);
   const value = numberIn(text);
   if (value === undefined) return undefined;
   const isOutOfRange = value === 0 ? NOT_ZERO.test(text) : !Number.isFinite(value) && !INFINITE.test(text);
@@ -17,8 +19,10 @@ export function parseDouble(argument: Buffer): number | undefined {
 
 /** As `parseDouble`, but as lax as Redis is with the bounds of a range: blanks, no text at all, and numbers out of range. */
 export function parseBound(argument: Buffer): number | undefined {
+  const whole = binaryText(argument);
+  if (DECIMAL.test(whole)) return Number(whole);
   // In C a text ends with a NUL byte.
-  const [text = ''] = argument.toString('latin1').split('\0', 1);
+  const [text = ''] = whole.split('\0', 1);
   return text === '' ? 0 : numberIn(text.replace(BLANKS, ''));
 }
 

@@ -2,13 +2,14 @@
 import type { RunWithin } from '../../../cluster/coordinator/keys.js';
 import type { WantedKey } from '../../../cluster/coordinator/transaction/taken.js';
 import type { Failure } from '../../../cluster/failure.js';
+import { binaryText, bytesOfText } from '../../../cluster/short-bytes.js';
 import type { Command } from '../../catalogue/command-table.js';
 import type { ClientConnection } from '../../net/connection.js';
 import type { Outgoing } from '../../net/transaction.js';
 import type { ReplyBuffer, RespVersion } from '../../resp/reply-buffer.js';
 import { ScriptCalls } from '../../scripting/script-calls.js';
 import { ScriptEngine } from '../../scripting/script-engine.js';
-import type { Script } from '../../scripting/script-host.js';
+import { nameOf, type Script } from '../../scripting/script-host.js';
 import { ScriptRecord } from '../../scripting/script-record.js';
 import { ScriptRunner } from '../../scripting/script-runner.js';
 import { type Expected, UsualKeys } from '../../scripting/usual-keys.js';
@@ -54,14 +55,14 @@ export class ScriptOperation {
     this.#connection = connection;
     this.#asked = asked;
     const { script, keys, args } = asked;
-    this.#expected = usualKeys.expect(`${script.sha} ${script.functionName ?? ''}`, texts(keys), texts(args));
+    const { own, db } = connection;
+    const wanted = keys.map((key) => ({ address: own.usualAddressOf(db, key), reads: true, isGuess: false }));
+    const named = wanted.map(({ address }) => address.key);
+    this.#expected = usualKeys.expect(nameOf(script), named, args);
     const { names } = this.#expected;
     this.#unused = new Set(names);
-    const wanted = [...keys, ...names.map((name) => Buffer.from(name, 'latin1'))].map((key, at) => ({
-      address: connection.addressOf(key),
-      reads: true,
-      isGuess: at >= keys.length,
-    }));
+    for (const name of names)
+      wanted.push({ address: own.usualAddressOf(db, bytesOfText(name)), reads: true, isGuess: true });
     const { strict } = server.node;
     // Some name a channel as a key, as Redisson does. Beside strict keys another one is only refused when it is used.
     const isStrict = strict.isOn && wanted.some(({ address, isGuess }) => !isGuess && strict.covers(address));
@@ -85,7 +86,7 @@ export class ScriptOperation {
     }
     const [server, connection] = [this.#server, this.#connection];
     const { script, keys, args, command, isReadonly, writesAnyway } = this.#asked;
-    const uses = (key: string): boolean => this.#unused.delete(key);
+    const uses = (key: Buffer): boolean => this.#unused.size > 0 && this.#unused.delete(binaryText(key));
     const rights = { isReadonly, writesAnyway, outbox: this.outbox, uses, record: this.#record };
     runner.run({
       script,
@@ -130,8 +131,4 @@ export class ScriptOperation {
     if (this.#unused.size < this.#expected.names.length) this.#unused = new Set(this.#expected.names);
     this.reply.clear();
   }
-}
-
-function texts(words: readonly Buffer[]): string[] {
-  return words.map((word) => word.toString('latin1'));
 }

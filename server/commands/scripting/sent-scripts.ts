@@ -39,11 +39,11 @@ export function portableScript(
   const isWatched = tracker !== undefined || server.monitors.isOn || server.events.areOn;
   if (isWatched || !login.isUnrestricted || follows !== undefined || script.functionName !== undefined)
     return undefined;
-  const words = [...keys, ...args];
-  const bytes = words.reduce((sum, { length }) => sum + LENGTH_BYTES + length, HEADER_BYTES);
+  const bytes = keys.reduce(plusWord, args.reduce(plusWord, HEADER_BYTES));
   if (bytes > SENT_BYTES_MAX) return undefined;
   return {
     request: () => {
+      const words = [...keys, ...args];
       const writer = new FieldWriter(bytes).u32(selected).u8(resp);
       writer.u8((isReadonly ? IS_READONLY : 0) + (writesAnyway ? WRITES_ANYWAY : 0));
       writer.hex(script.sha, SHA_BYTES).u32(keys.length).u32(words.length);
@@ -56,6 +56,10 @@ export function portableScript(
       return read !== undefined;
     },
   };
+}
+
+function plusWord(bytes: number, { length }: Buffer): number {
+  return bytes + LENGTH_BYTES + length;
 }
 
 /** From now on this node runs scripts of others. `standIn` makes a connection for them. */

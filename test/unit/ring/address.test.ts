@@ -41,3 +41,18 @@ test('the elements of an owner follow each other by name, with those of nobody e
     }),
   );
 });
+
+test('a usual key has the address of any other, whatever was asked for before', (t) => {
+  // The first two have one hash.
+  const keys = ['Aa', 'BB', '', '{Aa}b', 'k'.repeat(200)].map((key) => Buffer.from(key));
+  for (const key of [...keys, ...keys]) {
+    for (const [db, count] of [
+      [0, 64],
+      [0, 256],
+      [1, 256],
+    ]) {
+      const [usual, plain] = [Address.ofUsual(db, key, count), Address.of(db, key, count)];
+      t.deepEqual([usual, usual.name], [plain, plain.name]);
+    }
+  }
+});

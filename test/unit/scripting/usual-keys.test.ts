@@ -1,17 +1,18 @@
 import test from 'ava';
+import { bytesOfText } from '../../../cluster/short-bytes.js';
 import { UsualKeys } from '../../../server/scripting/usual-keys.js';
 
 type Names = readonly string[];
 
 function lacked(usual: UsualKeys, keys: Names, args: Names, missing: Names, script = 's'): void {
-  const expected = usual.expect(script, keys, args);
+  const expected = usual.expect(script, keys, args.map(bytesOfText));
   expected.lacked(missing);
   expected.ended(() => false);
 }
 
 /** What a call of the script that has used none of it was expected to use. */
 function expected(usual: UsualKeys, keys: Names, args: Names, script = 's'): Names {
-  const { names, ended } = usual.expect(script, keys, args);
+  const { names, ended } = usual.expect(script, keys, args.map(bytesOfText));
   ended(() => false);
   return names;
 }
