@@ -187,11 +187,12 @@ export class ClusterNode {
   static async open(machine: World, store: Store, options: NodeOptions): Promise<ClusterNode> {
     const node = new ClusterNode(await recall(machine, store, options), store, options);
     await node.replica.recallCounts();
-    await node.#coordination.turns.kept.recall(store);
+    const { kept } = node.#coordination.turns;
+    await kept.recall(store);
     await node.settling.prepare();
     await node.transfer?.prepare();
     if (options.listen !== undefined) await node.#service.listen(options.listen);
-    node.#leads.start();
+    node.#leads.start(() => kept.isReopening);
     node.#upgrade.watch(node.peers);
     node.peers.start();
     for (const task of node.#tasks) task.start();
@@ -623,7 +624,7 @@ export class ClusterNode {
     this.peers.stop();
     const texts = [this.libraries, this.users, this.configuredUsers, this.following];
     await Promise.all([this.replica, ...texts, ...this.#tasks].map((part) => part.stop()));
-    await this.#coordination.turns.kept.save(this.#store);
+    await this.#coordination.turns.kept.save();
     await this.replica.close();
     await this.#identity.close(this.hybridClock.furthest, this.replica.keptCounts());
   }

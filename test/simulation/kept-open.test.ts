@@ -143,18 +143,9 @@ test.serial('the next lead has what was written while it opened the collection',
   second.crash('process');
   await story.pass(GONE_MS);
   await start(story, [second]);
-  const elements = second.node?.replica.elements;
-  if (elements === undefined) return t.fail('the second is not open');
-  const read = elements.read.bind(elements);
-  let goOn: (() => void) | undefined;
-  elements.read = async (owner, range) => {
-    const rows = await read(owner, range);
-    if (goOn === undefined && rows.length >= COUNT) await new Promise<void>((resolve) => (goOn = resolve));
-    return rows;
-  };
-  await story.until('it has read the rows', () => goOn !== undefined);
+  const goOn = await holdReads(story, second);
   await board.change(third, 100);
-  goOn?.();
+  goOn();
   await story.pass(GONE_MS);
   const atSecond = rowsRead(second);
   lead.crash('process');
@@ -193,6 +184,75 @@ test.serial('a lead that was stopped adds to what it has saved what was written 
   const atLead = rowsRead(lead);
   t.is(await board.shown(lead), board.inOrder);
   t.is(atLead(), 0);
+});
+
+/** Has the node wait when it has read the rows of a collection. Returns what lets it go on. */
+async function holdReads(story: Story, { node }: Machine): Promise<() => void> {
+  assert(node !== undefined);
+  const { elements } = node.replica;
+  const read = elements.read.bind(elements);
+  let goOn: (() => void) | undefined;
+  elements.read = async (owner, range) => {
+    const rows = await read(owner, range);
+    if (goOn === undefined && rows.length >= COUNT) await new Promise<void>((resolve) => (goOn = resolve));
+    return rows;
+  };
+  await story.until('it has read the rows', () => goOn !== undefined);
+  return () => goOn?.();
+}
+
+for (const awayMs of [0, GONE_MS]) {
+  test.serial(`a lead that is killed for ${awayMs} ms leads again only when it has the sorted set open`, async (t) => {
+    t.timeout(BUSY_MS);
+    const board = await Board.begin();
+    const { story, lead, third } = board;
+    lead.crash('process');
+    await story.pass(awayMs);
+    await start(story, [lead]);
+    const goOn = await holdReads(story, lead);
+    await story.pass(3 * GONE_MS);
+    await board.change(third, 50);
+    t.is(await board.shown(lead), board.inOrder);
+    t.true(lead.node?.isCatchingUp);
+    goOn();
+    await story.until('it has come in', () => lead.node?.isCatchingUp === false);
+    const atLead = rowsRead(lead);
+    t.is(await board.shown(lead), board.inOrder);
+    t.is(atLead(), 0);
+  });
+}
+
+test.serial('a lead does not wait for a replica that has just started, and still counts the members', async (t) => {
+  t.timeout(BUSY_MS);
+  const board = await Board.begin();
+  const { story, lead, second, third } = board;
+  second.crash('process');
+  await story.pass(GONE_MS);
+  await start(story, [second]);
+  const { node } = second;
+  assert(node !== undefined);
+  let asked = 0;
+  node.replica.elements.knownSummary = () => undefined;
+  node.replica.elements.summary = () => new Promise(() => asked++);
+  await story.until('it has its links', () => [...node.peers.values()].every((peer) => peer.reachable()));
+  await story.until('the lead has one', () => [...(lead.node?.peers.values() ?? [])].every((peer) => peer.reachable()));
+  t.true(node.isCatchingUp);
+  t.is(await board.shown(third), board.inOrder);
+  t.is(asked, 0);
+});
+
+test.serial('a lead that opens a sorted set after a kill comes in at once if another node goes', async (t) => {
+  t.timeout(BUSY_MS);
+  const { story, lead, second, third } = await Board.begin();
+  lead.crash('process');
+  await start(story, [lead]);
+  await holdReads(story, lead);
+  await story.pass(2 * GONE_MS);
+  const before = lead.node?.isCatchingUp;
+  second.crash('process');
+  await story.pass(2 * GONE_MS);
+  t.deepEqual([before, lead.node?.isCatchingUp], [true, false]);
+  t.is(await story.run(third, 'sadd', story.keyLedBy(lead), 'a'), ':1');
 });
 
 for (const what of ['deleted and made anew', 'flushed and made anew', 'lost in part'] as const) {

@@ -57,12 +57,19 @@ export class Agreement {
 
   /** Counts the elements of the own replica. Those that are asked next may have to count theirs too, and begin now. Rejects with `StoreError`. */
   counted(address: Address): Promise<Summary> {
-    const { keyspaces, replica, routes } = this.#node;
+    const { peers, needed } = this.#readers(address);
+    for (const peer of peers.slice(0, needed - 1)) void summaryAt(this.#node, { peer }, address);
+    return this.#node.replica.elements.summary(address);
+  }
+
+  /** Whom to ask, and how many have to agree with this node counted. One that has just started comes last: it may have to count for seconds. */
+  #readers(address: Address): { readonly peers: readonly Peer[]; readonly needed: number } {
+    const { keyspaces, leads, routes } = this.#node;
     const keyspace = keyspaces.ofRow(address);
     const { targets, n } = routes.placement(address.partition, keyspace.n);
-    const others = targets.slice(0, n).filter(({ peer }) => peer?.reachable() === true);
-    for (const other of others.slice(0, keyspace.r - 1)) void summaryAt(this.#node, other, address);
-    return replica.elements.summary(address);
+    const primaries = targets.slice(0, n).sort((a, b) => Number(leads.hasAll(b)) - Number(leads.hasAll(a)));
+    const peers = primaries.flatMap(({ peer }) => (peer?.reachable() === true ? [peer] : []));
+    return { peers, needed: Math.min(keyspace.r, n) };
   }
 
   /**
@@ -88,14 +95,12 @@ export class Agreement {
    */
   async ofRows(owner: Address, rows: readonly Address[]): Promise<boolean> {
     if (this.holds(owner)) return true;
-    const { keyspaces, replica, routes } = this.#node;
-    const keyspace = keyspaces.ofRow(owner);
-    const { targets, n } = routes.placement(owner.partition, keyspace.n);
-    const needed = Math.min(keyspace.r, n);
+    const { replica } = this.#node;
+    const { peers, needed } = this.#readers(owner);
     let agreed = 1;
-    for (const { peer } of targets.slice(0, n)) {
+    for (const peer of peers) {
       if (agreed >= needed) return true;
-      if (peer?.reachable() !== true) continue;
+      if (!peer.reachable()) continue;
       const failure = await new Promise<Failure | undefined>((resolve) => whenKnown(replica, rows, resolve));
       if (failure !== undefined) return false;
       const held = rows.map((address): HeldVersion => {
@@ -112,11 +117,7 @@ export class Agreement {
   }
 
   async #agree(address: Address, own: Summary, mayExchange: boolean): Promise<Failure | undefined> {
-    const { keyspaces, routes } = this.#node;
-    const keyspace = keyspaces.ofRow(address);
-    const { targets, n } = routes.placement(address.partition, keyspace.n);
-    const needed = Math.min(keyspace.r, n);
-    let peers = targets.slice(0, n).flatMap(({ peer }) => (peer?.reachable() === true ? [peer] : []));
+    let { peers, needed } = this.#readers(address);
     let agreed = 1;
     for (let tries = 0; tries < AGREE_TRIES_MAX && agreed < needed && peers.length > 0; tries++) {
       const late: Peer[] = [];

@@ -6,6 +6,7 @@
  *   the lead ── "I have it open" ──> the node that would lead next      opens it in the background
  *   each node that has one open                                         takes over what others write, ten times a second
  *   a node that stops                                                   saves it (`saved-collections.ts`); its next start reads that
+ *   a lead that was killed                                              has only noted its key. Others lead until it has read the rows
  * ```
  *
  * Nothing depends on any of this. A command still compares the collection with the rows of the own replica, and these with other replicas.
@@ -24,6 +25,7 @@ import { isLead, isPrimary } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import { headIn } from '../leading/key-view.js';
 import type { KeepsOpen } from '../leading/runs-turns.js';
+import type { Target } from '../target.js';
 import { hide } from './agreed.js';
 import { isSame } from './agreement.js';
 import { OwnRows } from './collection-rows.js';
@@ -79,6 +81,12 @@ export class KeptOpen implements KeepsOpen {
   readonly #coming = new Map<string, Coming>();
   /** Ends when all that was to be opened is: one comes after the other. */
   #opening = Promise.resolve();
+  #store: Store | undefined;
+  /** The names in its list. */
+  #noted = new Set<string>();
+  #reopening = 0;
+  /** A node that stops does not wait until a million rows are counted. */
+  #leaveCount: (() => void) | undefined;
   #timer: Timer | undefined;
   #looking: Promise<void> | undefined;
   #looks = 0;
@@ -91,6 +99,10 @@ export class KeptOpen implements KeepsOpen {
 
   get #elementsMin(): number {
     return this.#node.smallElementsMax * KEPT_TIMES_SMALL;
+  }
+
+  get isReopening(): boolean {
+    return this.#reopening > 0;
   }
 
   /** HOT PATH. A collection was opened, or has changed. */
@@ -127,23 +139,54 @@ export class KeptOpen implements KeepsOpen {
 
   async recall(store: Store): Promise<void> {
     const { identity, replica } = this.#node;
-    // Only counts that an orderly stop has left tell that no row has changed since.
-    if (identity.left === undefined) return;
+    this.#store = store;
     const all = (await this.#logged(readList(store))) ?? [];
     for (const saved of all) {
-      const { address, summary } = saved;
-      if (!isSame(summary, replica.elements.knownSummary(address))) continue;
-      const changed = this.#followed(address, summary);
-      this.#expect(address, true, () => this.#readSaved(store, saved, changed));
+      const { address, pieces, summary } = saved;
+      // Only counts that an orderly stop has left tell that no row has changed since.
+      if (pieces > 0 && identity.left !== undefined && isSame(summary, replica.elements.knownSummary(address))) {
+        const changed = this.#followed(address, summary);
+        this.#expect(address, true, () => this.#readSaved(store, saved, changed));
+      } else if (this.#primariesOf(address)[0]?.peer === undefined) this.#reopen(address);
     }
     if (all.length > 0) this.#opening = this.#opening.then(() => this.#logged(removeAll(store)));
   }
 
-  async save(store: Store): Promise<void> {
+  #reopen(address: Address): void {
+    this.#reopening++;
+    this.#expect(address, false, async (coming) => {
+      coming.isHurried = true;
+      const held = await this.#head(address);
+      if (held === undefined || this.#isStopped) return undefined;
+      hide(this.#node, address, held);
+      await new Promise((resolve, reject) => {
+        this.#leaveCount = () => resolve(undefined);
+        this.#node.replica.elements.summary(address).then(resolve, reject);
+      });
+      return this.#readRows(address, coming);
+    });
+    void this.#opening.then(() => this.#reopening--);
+  }
+
+  async save(): Promise<void> {
+    const store = this.#store;
     this.#isStopped = true;
     this.#timer?.stop();
+    this.#leaveCount?.();
     await Promise.all([this.#opening, this.#looking]);
-    if (this.#kept.size > 0 && !store.room.isShort) await this.#logged(this.#saveAll(store));
+    const areSome = this.#kept.size > 0 || this.#noted.size > 0;
+    if (areSome && store?.room.isShort === false) await this.#logged(this.#saveAll(store));
+  }
+
+  /** Lists the keys without their elements, in case this node is killed. */
+  #note(): void {
+    const store = this.#store;
+    if (store?.room.isShort !== false || [...this.#kept.keys()].every((name) => this.#noted.has(name))) return;
+    this.#noted = new Set(this.#kept.keys());
+    const all = Array.from(this.#kept.values(), ({ open: { address, head, summary } }, place) => {
+      return { address, head, summary, place, pieces: 0 };
+    });
+    this.#opening = this.#opening.then(() => this.#logged(writeList(store, all)));
   }
 
   async #saveAll(store: Store): Promise<void> {
@@ -241,7 +284,10 @@ export class KeptOpen implements KeepsOpen {
 
   #look(): void {
     for (const { open } of this.#kept.values()) if (this.#open.get(open.address) !== open) this.#forget(open.address);
-    if (++this.#looks % KEPT_TOLD_LOOKS === 0) for (const kept of this.#kept.values()) this.#tellNext(kept);
+    if (++this.#looks % KEPT_TOLD_LOOKS === 0) {
+      this.#note();
+      for (const kept of this.#kept.values()) this.#tellNext(kept);
+    }
     this.#looking ??= this.#followAll().then(() => {
       this.#looking = undefined;
     });
@@ -291,10 +337,15 @@ export class KeptOpen implements KeepsOpen {
     kept.count = count;
     const nowMs = node.world.clock.nowMs();
     if (isFilled || nowMs - (idleSinceMs ?? nowMs) > OPEN_IDLE_MS || !isLead(node, address)) return;
-    const { targets, n } = node.routes.placement(address.partition, node.keyspaces.ofRow(address).n);
-    const next = targets.slice(0, n).find(({ peer }) => peer?.reachable() === true)?.peer;
+    const next = this.#primariesOf(address).find(({ peer }) => peer?.reachable() === true)?.peer;
     const question = encodeQuestion({ kind: 'ahead', owner: address }, node.routes.partitionCount);
     if (next !== undefined) void ask(next, QUERY_KIND.collection, question);
+  }
+
+  #primariesOf(address: Address): readonly Target[] {
+    const { keyspaces, routes } = this.#node;
+    const { targets, n } = routes.placement(address.partition, keyspaces.ofRow(address).n);
+    return targets.slice(0, n);
   }
 
   /** Resolves to undefined if the store fails. */

@@ -4,6 +4,7 @@
  *
  * ```
  *   meta `packed`:  format u8 | count u32 | count × (partition u16 | db u8 | key | head | rows u32 | sum u32 | pieces u32)
+ *                   0 pieces: a running node has noted the key, and saved nothing
  *   kind `packed`:  the place of the collection in that list as its partition, the number of a piece as its key: `PackedElements.pieces`
  * ```
  */

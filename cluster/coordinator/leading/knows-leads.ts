@@ -20,6 +20,8 @@ export interface KnowsLeads {
   via(id: NodeId): Peer | undefined;
   /** HOT PATH. Whether this node and all others in reach have missed nothing. Then a read that has any primary's answer needs no more than R. */
   readonly areAllWhole: boolean;
+  /** Whether that node has missed nothing. */
+  hasAll(target: Target): boolean;
   /**
    * How many nodes have to answer a read, beside R of them, so that they have all that was acknowledged with W = `w`. If one of these
    * primaries, which have answered, has missed nothing, that is enough: then it is 0.

@@ -98,6 +98,7 @@ export class Leads implements KnowsLeads {
   #isSlow = false;
   #hasStoodStill = false;
   #cameIn: () => void = () => undefined;
+  #staysOut: () => boolean = () => false;
   /** This node is out, and comes in by then. */
   #comesIn: Timer | undefined;
   #timer: Timer | undefined;
@@ -117,11 +118,14 @@ export class Leads implements KnowsLeads {
     });
   }
 
-  /** To be called before any link stands. */
-  start(): void {
-    const { others, world } = this.#around;
+  /** To be called before any link stands. While this node `isUnready` it stays out, unless another one is away or has missed something. */
+  start(isUnready: () => boolean = () => false): void {
+    const { memberCount, others, world } = this.#around;
     this.#timer = world.timers.every(STANDSTILL_LOOK_MS, () => this.look());
+    this.#staysOut = () =>
+      isUnready() && [...others.values()].every((peer) => peer.reachable() && this.#standings.isWhole(peer.id));
     this.#comeIn();
+    if (isUnready() && memberCount() > 1) this.stepBack();
     others.onAdded((peer) => {
       peer.onReachableChange((reachable) => {
         if (reachable) this.linked(peer);
@@ -202,9 +206,13 @@ export class Leads implements KnowsLeads {
     return this.#areAllWhole;
   }
 
+  hasAll({ id, peer }: Target): boolean {
+    return peer !== undefined && isEarlier(peer) ? peer.reachable() : this.#standings.isWhole(id);
+  }
+
   readersOf(primaries: readonly Target[], w: number): number {
     const { evicts, memberCount } = this.#around;
-    if (evicts() || primaries.some((target) => this.#isWhole(target))) return 0;
+    if (evicts() || primaries.some((target) => this.hasAll(target))) return 0;
     const members = memberCount();
     // With W = 1 any node could have the only copy, also one that never comes back.
     return w === 1 ? Math.min(members, this.#inReach().length + 1) : members - w + 1;
@@ -301,14 +309,10 @@ export class Leads implements KnowsLeads {
     return peer !== undefined && isEarlier(peer) ? isReachable(target) : this.#standings.isIn(target.id);
   }
 
-  #isWhole({ id, peer }: Target): boolean {
-    return peer !== undefined && isEarlier(peer) ? peer.reachable() : this.#standings.isWhole(id);
-  }
-
   #lookWhoIsWhole(): void {
     const inReach = this.#inReach();
     this.#areAllWhole =
-      this.#standings.isWhole(this.#around.self) && inReach.every((peer) => this.#isWhole({ id: peer.id, peer }));
+      this.#standings.isWhole(this.#around.self) && inReach.every((peer) => this.hasAll({ id: peer.id, peer }));
     this.#wholeAt = this.#stamp;
   }
 
@@ -342,7 +346,8 @@ export class Leads implements KnowsLeads {
     if (this.#isStopped) return;
     this.#comesIn ??= this.#around.world.timers.after(ms, () => {
       this.#comesIn = undefined;
-      if (linksMs <= 0 || this.#awaited().length === 0) this.#comeIn();
+      if (this.#staysOut()) this.#comeInLater(LOST_AGAIN_MS);
+      else if (linksMs <= 0 || this.#awaited().length === 0) this.#comeIn();
       else this.#comeInLater(LOST_AGAIN_MS, linksMs - LOST_AGAIN_MS);
     });
   }

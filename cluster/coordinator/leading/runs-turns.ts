@@ -67,8 +67,10 @@ export interface KeepsOpen {
   openAhead(address: Address): void;
   /** Finds what `save` has left. To be called before any row is written. */
   recall(store: Store): Promise<void>;
+  /** Whether it still reads the rows of collections that it led when it was killed. */
+  readonly isReopening: boolean;
   /** The node stops. */
-  save(store: Store): Promise<void>;
+  save(): Promise<void>;
 }
 
 export interface RunsTurns {

@@ -36,6 +36,10 @@ export class FirstLeads implements KnowsLeads {
     return undefined;
   }
 
+  hasAll(): boolean {
+    return true;
+  }
+
   readersOf(): number {
     return 0;
   }
