@@ -1,6 +1,6 @@
 /** What commands cost on a key with many elements, beside `redis-server`, and how long other clients wait meanwhile. */
 import { execFile } from 'node:child_process';
-import { rmSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeClient } from '../../server/dump-files/node-client.js';
 import type { Progress } from '../bench/contest.js';
@@ -93,7 +93,9 @@ async function withServers(folder: string, wishes: Wishes, use: (servers: Server
   const ports = Array.from({ length: wishes.nodes }, (_, at) => ({ port: free[2 * at], peerPort: free[2 * at + 1] }));
   const own = join(folder, 'long-keys');
   const nodes = localNodes(own, ports, wishes.nodeArgs);
-  const redis = RedisServer.launch(redisPort, folder);
+  // The next one would load what this one has saved.
+  mkdirSync(own, { recursive: true });
+  const redis = RedisServer.launch(redisPort, own);
   const stop = (): void => {
     redis.kill();
     for (const node of nodes) node.signal('SIGKILL');
