@@ -420,8 +420,10 @@ export class ClusterNode {
       tombstoneGraceMs,
     );
     const { retireAfterMs } = options;
+    const { votesOn } = this.strict;
+    const isReadyFor = (partition: Partition): boolean => this.#coordination.turns.kept.isReadyFor(partition);
     this.transfer = isElastic(membership)
-      ? new Transfer({ ...handoff, world, forest, membership, votesOn: this.strict.votesOn }, this.hints, {
+      ? new Transfer({ ...handoff, world, forest, membership, votesOn, isReadyFor }, this.hints, {
           retireAfterMs,
           graceMs: tombstoneGraceMs,
           takesOver: (partition) => forgotten.note(partition),

@@ -65,6 +65,11 @@ export class Routes {
     return (this.#own[n] ?? this.#findOwn(n)).marks[partition] === 1;
   }
 
+  /** Whether this node leads the partition once it holds it and is in. */
+  isFirst(partition: Partition): boolean {
+    return this.#ring.firstOf(partition, 1)[0] === this.#selfId;
+  }
+
   /** Whether the partition is moving, for any of these N. */
   inMotion(partition: Partition, ns: readonly number[]): boolean {
     return ns.some((n) => this.placement(partition, n).inMotion);

@@ -296,6 +296,7 @@ export class Receiving extends BackgroundLoop {
       .filter(({ sinceUs }) => sinceUs <= latestUs)
       .filter((place) => this.#rows.of(place)?.state === 'received')
       .filter((place) => (this.#retries.get(numberOf(place))?.notBeforeUs ?? 0) <= nowUs)
+      .filter(({ partition }) => this.#node.isReadyFor?.(partition) !== false)
       .slice(0, CHECK_PLACES);
     if (ready.length === 0) return;
     const asked = ready.map((place) => ({

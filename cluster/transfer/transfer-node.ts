@@ -13,6 +13,8 @@ export interface TransferNode extends HandoffNode, Omit<ExchangeNode, 'peers'> {
   readonly membership: TransferMembership;
   /** Whether this node is still a voter of the strict keys of a place. Absent: it never is. */
   readonly votesOn?: (place: Place) => boolean;
+  /** Whether this node could lead the keys of a partition that it has received without keeping them waiting. Absent: it always could. */
+  readonly isReadyFor?: (partition: Place['partition']) => boolean;
 }
 
 /** Every partition, once for each N that keyspaces have. */

@@ -32,8 +32,12 @@ class Board {
   }
 
   static async begin(seed = 1): Promise<Board> {
-    const board = new Board(await Story.begin([STRICT_ROW], 3, { smallElementsMax: 8 }), new Prng(seed));
-    const { key, lead, scores, story } = board;
+    return Board.within(await Story.begin([STRICT_ROW], 3, { smallElementsMax: 8 }), seed);
+  }
+
+  static async within(story: Story, seed = 1): Promise<Board> {
+    const board = new Board(story, new Prng(seed));
+    const { key, lead, scores } = board;
     await story.run(lead, 'zadd', key, ...[...scores].flatMap(([name, score]) => [`${score}`, name]));
     await story.run(lead, 'zrange', key, '0', '0');
     await story.pass(GONE_MS);
@@ -253,6 +257,27 @@ test.serial('a lead that opens a sorted set after a kill comes in at once if ano
   await story.pass(2 * GONE_MS);
   t.deepEqual([before, lead.node?.isCatchingUp], [true, false]);
   t.is(await story.run(third, 'sadd', story.keyLedBy(lead), 'a'), ':1');
+});
+
+test.serial('a node that joins has the sorted sets open when it begins to lead them', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin([STRICT_ROW], 3, { smallElementsMax: 8, isElastic: true });
+  const boards: Board[] = [];
+  while (boards.length < 8) boards.push(await Board.within(story));
+  story.join();
+  const added = story.node(4);
+  await story.until('it runs', () => added.node !== undefined);
+  await story.until('it receives partitions', () => (added.node?.counters.transfer_keys_received ?? 0) > 0);
+  const goOn = await holdReads(story, added);
+  await story.pass(3 * GONE_MS);
+  for (const board of boards) await board.change(board.third, 10);
+  for (const board of boards) t.is(await board.shown(added), board.inOrder);
+  goOn();
+  await story.pass(5 * GONE_MS);
+  const atAdded = rowsRead(added);
+  for (const board of boards) t.is(await board.shown(added), board.inOrder);
+  t.true(boards.some(({ key }) => story.leadOf(key) === added));
+  t.is(atAdded(), 0);
 });
 
 for (const what of ['deleted and made anew', 'flushed and made anew', 'lost in part'] as const) {

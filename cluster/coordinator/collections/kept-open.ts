@@ -4,6 +4,7 @@
  *
  * ```
  *   the lead ── "I have it open" ──> the node that would lead next      opens it in the background
+ *            └─────────────────────> a node that receives the partition  opens it before it says that it holds that, if it will lead
  *   each node that has one open                                         takes over what others write, ten times a second
  *   a node that stops                                                   saves it (`saved-collections.ts`); its next start reads that
  *   a lead that was killed                                              has only noted its key. Others lead until it has read the rows
@@ -19,13 +20,13 @@ import type { KeyHeld } from '../../ports/commands.js';
 import { type Store, StoreError } from '../../ports/store.js';
 import type { Timer } from '../../ports/timers.js';
 import type { Address } from '../../ring/address.js';
+import type { Partition } from '../../ring/slots.js';
 import { LARGE } from '../../version/kinds.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import { isLead, isPrimary } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import { headIn } from '../leading/key-view.js';
 import type { KeepsOpen } from '../leading/runs-turns.js';
-import type { Target } from '../target.js';
 import { hide } from './agreed.js';
 import { isSame } from './agreement.js';
 import { OwnRows } from './collection-rows.js';
@@ -74,17 +75,21 @@ interface Coming {
 type Empty = OpenCollection & { readonly opening: Opening };
 
 export class KeptOpen implements KeepsOpen {
+  isReopening = false;
   readonly #node: Coordination;
   readonly #open: OpenCollections;
   /** Both by the name of the address. */
   readonly #kept = new Map<string, Kept>();
   readonly #coming = new Map<string, Coming>();
+  /** What this node will lead once it has received the partition. */
+  readonly #due = new Map<Partition, Map<string, Address>>();
+  /** Whether that is open by now, or will not be. */
+  readonly #preparing = new Map<Partition, boolean>();
   /** Ends when all that was to be opened is: one comes after the other. */
   #opening = Promise.resolve();
   #store: Store | undefined;
   /** The names in its list. */
   #noted = new Set<string>();
-  #reopening = 0;
   /** A node that stops does not wait until a million rows are counted. */
   #leaveCount: (() => void) | undefined;
   #timer: Timer | undefined;
@@ -99,10 +104,6 @@ export class KeptOpen implements KeepsOpen {
 
   get #elementsMin(): number {
     return this.#node.smallElementsMax * KEPT_TIMES_SMALL;
-  }
-
-  get isReopening(): boolean {
-    return this.#reopening > 0;
   }
 
   /** HOT PATH. A collection was opened, or has changed. */
@@ -132,13 +133,30 @@ export class KeptOpen implements KeepsOpen {
   openAhead(address: Address): void {
     const open = this.#open.get(address);
     if (open !== undefined) open.idleSinceMs = undefined;
-    if (open !== undefined || this.#coming.has(address.name) || !isPrimary(this.#node, address)) return;
-    // A transaction may have it.
-    if (!this.#kept.has(address.name)) this.#expect(address, false, (coming) => this.#readRows(address, coming));
+    const { name, partition } = address;
+    // A transaction may have one that is kept.
+    if (open !== undefined || this.#coming.has(name) || this.#kept.has(name)) return;
+    if (isPrimary(this.#node, address)) this.#expect(address, false, (coming) => this.#readRows(address, coming));
+    else if (this.#node.routes.isFirst(partition) && !this.#preparing.has(partition)) {
+      this.#due.set(partition, (this.#due.get(partition) ?? new Map()).set(name, address));
+    }
+  }
+
+  isReadyFor(partition: Partition): boolean {
+    const due = this.#due.get(partition);
+    if (due !== undefined) {
+      this.#due.delete(partition);
+      for (const address of due.values()) this.#openSoon(address);
+      this.#preparing.set(partition, false);
+      void this.#opening.then(() => this.#preparing.set(partition, true));
+    }
+    if (this.#preparing.get(partition) === false) return false;
+    this.#preparing.delete(partition);
+    return true;
   }
 
   async recall(store: Store): Promise<void> {
-    const { identity, replica } = this.#node;
+    const { identity, replica, routes } = this.#node;
     this.#store = store;
     const all = (await this.#logged(readList(store))) ?? [];
     for (const saved of all) {
@@ -147,13 +165,18 @@ export class KeptOpen implements KeepsOpen {
       if (pieces > 0 && identity.left !== undefined && isSame(summary, replica.elements.knownSummary(address))) {
         const changed = this.#followed(address, summary);
         this.#expect(address, true, () => this.#readSaved(store, saved, changed));
-      } else if (this.#primariesOf(address)[0]?.peer === undefined) this.#reopen(address);
+      } else if (routes.isFirst(address.partition)) {
+        this.#openSoon(address);
+        this.isReopening = true;
+      }
     }
+    void this.#opening.then(() => {
+      this.isReopening = false;
+    });
     if (all.length > 0) this.#opening = this.#opening.then(() => this.#logged(removeAll(store)));
   }
 
-  #reopen(address: Address): void {
-    this.#reopening++;
+  #openSoon(address: Address): void {
     this.#expect(address, false, async (coming) => {
       coming.isHurried = true;
       const held = await this.#head(address);
@@ -165,7 +188,6 @@ export class KeptOpen implements KeepsOpen {
       });
       return this.#readRows(address, coming);
     });
-    void this.#opening.then(() => this.#reopening--);
   }
 
   async save(): Promise<void> {
@@ -337,15 +359,12 @@ export class KeptOpen implements KeepsOpen {
     kept.count = count;
     const nowMs = node.world.clock.nowMs();
     if (isFilled || nowMs - (idleSinceMs ?? nowMs) > OPEN_IDLE_MS || !isLead(node, address)) return;
-    const next = this.#primariesOf(address).find(({ peer }) => peer?.reachable() === true)?.peer;
+    const { targets, n, receivers } = node.routes.placement(address.partition, node.keyspaces.ofRow(address).n);
+    const next = targets.slice(0, n).find(({ peer }) => peer?.reachable() === true);
     const question = encodeQuestion({ kind: 'ahead', owner: address }, node.routes.partitionCount);
-    if (next !== undefined) void ask(next, QUERY_KIND.collection, question);
-  }
-
-  #primariesOf(address: Address): readonly Target[] {
-    const { keyspaces, routes } = this.#node;
-    const { targets, n } = routes.placement(address.partition, keyspaces.ofRow(address).n);
-    return targets.slice(0, n);
+    for (const target of [next, ...targets.slice(n, n + receivers)]) {
+      if (target?.peer?.reachable() === true) void ask(target.peer, QUERY_KIND.collection, question);
+    }
   }
 
   /** Resolves to undefined if the store fails. */

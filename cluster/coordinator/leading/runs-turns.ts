@@ -3,6 +3,7 @@ import type { Failure } from '../../failure.js';
 import type { CommandRequest, OpenKey, Side } from '../../ports/commands.js';
 import type { Store } from '../../ports/store.js';
 import type { Address } from '../../ring/address.js';
+import type { Partition } from '../../ring/slots.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { Written } from '../../version/encoded.js';
 import type { Peer } from '../../wire/peer.js';
@@ -65,6 +66,8 @@ export interface LentKey {
 export interface KeepsOpen {
   /** This node would lead the key next. */
   openAhead(address: Address): void;
+  /** This node has received all rows of a partition. False: it opens what it is going to lead there, and has to be asked again. */
+  isReadyFor(partition: Partition): boolean;
   /** Finds what `save` has left. To be called before any row is written. */
   recall(store: Store): Promise<void>;
   /** Whether it still reads the rows of collections that it led when it was killed. */
