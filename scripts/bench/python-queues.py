@@ -31,7 +31,11 @@ def celery_results(port):
     url = f'redis://127.0.0.1:{port}'
     app = Celery('bench', broker=url, backend=url, set_as_current=False)
     app.conf.update(result_expires=RESULT_S, task_default_queue='cartwheel-bench')
-    negate = app.task(lambda number: -number, name='negate', shared=False)
+
+    @app.task(name='negate', shared=False)
+    def negate(number):
+        return -number
+
     with start_worker(app, pool='solo', perform_ping_check=False, shutdown_timeout=RESULT_S):
         began = perf_counter()
         sent = [negate.delay(number) for number in range(JOBS)]
