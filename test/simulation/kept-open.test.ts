@@ -267,17 +267,27 @@ test.serial('a node that joins has the sorted sets open when it begins to lead t
   story.join();
   const added = story.node(4);
   await story.until('it runs', () => added.node !== undefined);
-  await story.until('it receives partitions', () => (added.node?.counters.transfer_keys_received ?? 0) > 0);
-  const goOn = await holdReads(story, added);
-  await story.pass(3 * GONE_MS);
-  for (const board of boards) await board.change(board.third, 10);
+  const { node } = added;
+  assert(node !== undefined);
+  const { membership, replica } = node;
+  const read = replica.elements.read.bind(replica.elements);
+  const readLate = new Set<string>();
+  replica.elements.read = (owner, range) => {
+    if (membership.holds(membership.self.id, owner.partition, 3)) readLate.add(owner.key);
+    return read(owner, range);
+  };
+  const left = (): number | undefined => node.transfer?.figures().receiving;
+  await story.until('it receives partitions', () => left() !== 0);
+  for (let looks = 0; looks < 60 && left() !== 0; looks++) {
+    // So they stay in use.
+    for (const { key, third } of boards) await story.run(third, 'zscore', key, 'm1');
+    await story.pass(GONE_MS);
+  }
+  t.is(left(), 0);
   for (const board of boards) t.is(await board.shown(added), board.inOrder);
-  goOn();
-  await story.pass(5 * GONE_MS);
-  const atAdded = rowsRead(added);
-  for (const board of boards) t.is(await board.shown(added), board.inOrder);
-  t.true(boards.some(({ key }) => story.leadOf(key) === added));
-  t.is(atAdded(), 0);
+  const led = boards.filter(({ key }) => story.leadOf(key) === added);
+  t.true(led.length > 0);
+  for (const { key } of led) t.false(readLate.has(key));
 });
 
 for (const what of ['deleted and made anew', 'flushed and made anew', 'lost in part'] as const) {
