@@ -10,8 +10,8 @@ import { versionText } from './version.js';
 
 // Young buffers are freed at once, not by a thread that may lack a processor: V8 marks the whole heap where too many are left.
 setFlagsFromString('--no-concurrent-array-buffer-sweeping');
-// All objects begin young. Where V8 has seen some live long, it would make the next ones old at once, and these keep what they refer to in
-// memory until the whole heap is marked. In some runs that made the collections of a busy queue take three times as long.
+// All objects begin in the young heap. V8 would put some straight into the old one, where dead ones keep others alive until the next full
+// garbage collection. In some runs of a busy queue, garbage collection then took three times as long.
 setFlagsFromString('--no-allocation-site-pretenuring');
 // Four times as much has to run of a function before V8 optimises it. When a node starts, or another one dies, hundreds become warm at once,
 // and their compiler would take processors from requests for longer than most of them are worth. Node 20 counts bytecode, later ones calls.

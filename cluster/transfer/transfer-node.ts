@@ -13,7 +13,7 @@ export interface TransferNode extends HandoffNode, Omit<ExchangeNode, 'peers'> {
   readonly membership: TransferMembership;
   /** Whether this node is still a voter of the strict keys of a place. Absent: it never is. */
   readonly votesOn?: (place: Place) => boolean;
-  /** Whether this node could lead the keys of a partition that it has received without keeping them waiting. Absent: it always could. */
+  /** False while this node opens long collections of a partition that it has received. Absent: it opens none. */
   readonly isReadyFor?: (partition: Place['partition']) => boolean;
 }
 

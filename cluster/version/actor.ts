@@ -30,7 +30,7 @@ export function readActor(bytes: Buffer, offset: number): ActorId {
   return actor;
 }
 
-/** Of those that were written lately. */
+/** The bytes of the actors that were written lately. */
 const written = new Map<ActorId, Buffer>();
 
 /** Writes the 8 bytes of an actor at `offset`. Returns where they end. */

@@ -226,7 +226,7 @@ for (const awayMs of [0, GONE_MS]) {
   });
 }
 
-test.serial('a lead does not wait for a replica that has just started, and still counts the members', async (t) => {
+test.serial('a lead does not wait for a replica that has just started and has to count the members', async (t) => {
   t.timeout(BUSY_MS);
   const board = await Board.begin();
   const { story, lead, second, third } = board;

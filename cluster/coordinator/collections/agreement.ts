@@ -62,7 +62,7 @@ export class Agreement {
     return this.#node.replica.elements.summary(address);
   }
 
-  /** Whom to ask, and how many have to agree with this node counted. One that has just started comes last: it may have to count for seconds. */
+  /** Whom to ask. One that has just started comes last: it may have to count for seconds. `needed` includes this node. */
   #readers(address: Address): { readonly peers: readonly Peer[]; readonly needed: number } {
     const { keyspaces, leads, routes } = this.#node;
     const keyspace = keyspaces.ofRow(address);

@@ -13,7 +13,7 @@ import type { TakenKey } from './taken.js';
 class SharedTransaction implements PlaceInLine {
   /** Those that have not begun. */
   readonly operations: JointOperation[] = [];
-  /** Not its first transaction: that would keep all later ones in memory, for as long as a queue is busy. */
+  /** An empty object. If it were the first transaction of the line, a busy queue would keep all of them in memory. */
   readonly line: object;
   readonly at: number;
   hasBegun = false;
