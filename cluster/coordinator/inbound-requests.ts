@@ -2,7 +2,7 @@
 
 import type { Failure } from '../failure.js';
 import { type Durability, type LoadWaiter, REFUSED, STORED, type WriteWaiter } from '../replica/replica.js';
-import { NO_ROOM, whenKnown } from '../replica/when-known.js';
+import { mergeTogether } from '../replica/when-known.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { ObjectBytes } from '../version/codec.js';
@@ -109,21 +109,11 @@ export class InboundRequests implements PeerRequests {
     rows: RowGroup,
     durability: Durability,
   ): void {
-    const { addresses, objects, isWhole } = rows;
+    const { addresses, objects } = rows;
     if (objects.some((object) => this.#refuses(from, requestId, object))) return;
     const { hints, replica } = this.#node;
     const waiter = new InboundPuts(from, requestId, target === undefined ? 1 : 1 + addresses.length);
-    const merge = (received: RowGroup): boolean => {
-      const answer = replica.writeTogether(received, true, durability, waiter);
-      if (answer === STORED) waiter.stored(undefined);
-      return answer !== undefined;
-    };
-    if (!merge(rows)) {
-      const copies = { addresses, objects: objects.map((object) => Buffer.from(object)), isWhole };
-      whenKnown(replica, addresses, (failure) => {
-        if (failure !== undefined || !merge(copies)) waiter.stored(failure ?? NO_ROOM);
-      });
-    }
+    if (mergeTogether(replica, rows, durability, waiter) === STORED) waiter.stored(undefined);
     if (target === undefined) return;
     for (const address of addresses) {
       if (hints.keep(target, address, durability, waiter) === STORED) waiter.stored(undefined);

@@ -173,7 +173,7 @@ export class Journal {
 
   /** Has the next record of the entry journaled, however long it is, and however full the journal. Not one that `passes`. */
   claim(entry: Entry): void {
-    if (entry.generation === SETTLED && !entry.passes) this.#enlist(entry, this.#taking());
+    if (entry.generation === SETTLED) this.#enlist(entry, this.#taking());
   }
 
   /**
@@ -189,7 +189,7 @@ export class Journal {
       if ((place - from) % NEAR_RECORDS_MAX === 0)
         this.#seen ^= this.#entries.bringNear(ids, place, Math.min(place + NEAR_RECORDS_MAX, ids.length));
       this.#entries.moveTo(ids[place], entry);
-      if (entry.generation === SETTLED && (!entry.hasRecord || entry.passes || entry.recordBytes > longest)) {
+      if (entry.generation === SETTLED && (!entry.hasRecord || entry.recordBytes > longest)) {
         writes.push(ownRow(entry));
         continue;
       }

@@ -135,7 +135,6 @@ export class WriteQueue {
   settled(entry: Entry): void {
     this.#cache.elements.look(entry);
     if (!entry.hasRecord && entry.isEvictable()) this.#cache.forget(entry);
-    else if (entry.passes && entry.isEvictable()) this.#cache.remove(entry);
   }
 
   /** Writes the entry with a flush, after about the flush period. */

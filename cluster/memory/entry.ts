@@ -56,7 +56,6 @@ const IN_FLUSH_LIST = 1 << 8;
 export const TAKEN = 1 << 9;
 const EXPIRES = 1 << 10;
 const WAS_DEAD = 1 << 11;
-const PASSES = 1 << 12;
 /** The bits above all flags. */
 const USAGE_SHIFT = 16;
 const FLAGS_MASK = (1 << USAGE_SHIFT) - 1;
@@ -155,7 +154,7 @@ export class Entry implements ObservedKey {
 
   /** Belongs to an earlier record. */
   set standing(standing: Liveness) {
-    this.row[this.from + FLAGS] = (this.row[this.from + FLAGS] & ~(STANDING | WAS_DEAD | PASSES)) | standing;
+    this.row[this.from + FLAGS] = (this.row[this.from + FLAGS] & ~(STANDING | WAS_DEAD)) | standing;
   }
 
   /** When the first of its values expires, in whole seconds and at most in 2106. 0: never. */
@@ -175,15 +174,6 @@ export class Entry implements ObservedKey {
 
   set wasDead(is: boolean) {
     this.mark(WAS_DEAD, is);
-  }
-
-  /** Marks that the present record goes straight to its own row, and then leaves memory: see `replica/lots.ts`. */
-  get passes(): boolean {
-    return this.is(PASSES);
-  }
-
-  set passes(is: boolean) {
-    this.mark(PASSES, is);
   }
 
   /** When or how often the key was used: 16 bits that `Usage` reads. */

@@ -31,6 +31,8 @@ export class ObjectCache {
   firstExpiryMs = Number.POSITIVE_INFINITY;
   /** Is told each entry with expiring values that leaves memory. */
   leavesExpiring: (entry: Entry) => void = () => undefined;
+  /** Is told each entry that leaves memory. */
+  leaves: ((entry: Entry) => void) | undefined;
   readonly index: KeyIndex;
   readonly next = new NextEntries(this.table);
   readonly elements = new UnsettledElements(this.table);
@@ -110,6 +112,7 @@ export class ObjectCache {
 
   /** Drops an entry of a key that is absent in the store too. */
   forget(entry: Entry): void {
+    this.leaves?.(entry);
     this.index.remove(entry.id, entry.hash);
     if (this.#last === entry.id) this.#last = NO_ENTRY;
     this.next.forget();
@@ -128,6 +131,12 @@ export class ObjectCache {
   /** The store holds the key, and the key does not come into memory. */
   leaveOut(address: Address): void {
     this.#isElsewhere(this.index.hashOfAddress(address));
+  }
+
+  /** The key has no entry, and its row in the store has changed. `isNew`: it had none. */
+  passed(address: Address, isNew: boolean): void {
+    if (isNew) this.leaveOut(address);
+    this.#unbroken[address.partition] = 0;
   }
 
   /** Whether any key counts as being in the store, because too many have been there since the start. */

@@ -10,15 +10,11 @@ import type { EntryTable } from './entry-table.js';
 import { BUFFER } from './waiters.js';
 
 const BLOCK_IDS_MAX = 512;
-/** More than a few lots, and few enough to be put in order in one turn. */
-const LOOSE_MAX = 2_048;
 
 export class UnsettledElements {
   readonly #table: EntryTable;
   /** The ids of their entries. No block is empty. */
   readonly #blocks: number[][] = [];
-  /** Those of lots, which are in no block: most are gone before anybody asks for their order. */
-  readonly #loose = new Set<number>();
 
   constructor(table: EntryTable) {
     this.#table = table;
@@ -27,19 +23,6 @@ export class UnsettledElements {
   /** HOT PATH. The entry has a record that its own row in the store lacks. */
   add(entry: Entry): void {
     if (!isElement(entry)) return;
-    if (!entry.passes) {
-      this.#loose.delete(entry.id);
-      this.#insert(entry);
-    } else if (this.#loose.add(entry.id).size > LOOSE_MAX) this.#orderLoose();
-  }
-
-  #orderLoose(): void {
-    if (this.#loose.size === 0) return;
-    for (const id of this.#loose) this.#insert(this.#table.at(id));
-    this.#loose.clear();
-  }
-
-  #insert(entry: Entry): void {
     const { id } = entry;
     const [index, place] = this.#find(entry);
     const block = this.#blocks[index];
@@ -59,7 +42,6 @@ export class UnsettledElements {
   /** HOT PATH. The store may have the record in its own row by now. */
   look(entry: Entry): void {
     if (!isElement(entry) || entry.generation !== SETTLED || entry.durable === BUFFER) return;
-    if (this.#loose.delete(entry.id)) return;
     const [index, place] = this.#find(entry);
     const block = this.#blocks[index];
     if (block?.[place] !== entry.id) return;
@@ -69,7 +51,6 @@ export class UnsettledElements {
 
   /** The ids of those with `from` <= address < `to`, or from the last one back. None may be added or removed meanwhile. */
   *between(from: RowMark, to: RowMark, isBack: boolean): Generator<number, void> {
-    this.#orderLoose();
     const [first, start] = this.#find(from);
     const [last, end] = this.#find(to);
     for (let index = isBack ? last : first; index >= first && index <= last; index += isBack ? -1 : 1) {

@@ -27,6 +27,10 @@ export const UNSETTLED_ELEMENTS_MAX = 4_096;
 /** So many rows that are written together are a lot, if their collection has so many. */
 export const LOT_ROWS_MIN = 64;
 export const LOT_COLLECTION_MIN = 8_192;
+/** A scan for a lot reads up to so many times as many rows. Where more lie between its rows, each is loaded. */
+export const LOT_SCANNED_TIMES = 3;
+/** While so many bytes of lots wait for the store, further ones go through the journal. */
+export const PASSING_BYTES_MAX = 4 * 1024 * 1024;
 /** More than the time between two looks at the clock: a value that expires later can't have expired. */
 export const SOON_MS = 3_000;
 assert(JOURNAL_SHARE_MAX < HELD_FAST_SHARE_MAX && HELD_FAST_SHARE_MAX < DIRTY_SHARE_MAX);

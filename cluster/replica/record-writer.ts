@@ -8,11 +8,10 @@ import type { Journal } from '../journal/journal.js';
 import type { WriteQueue } from '../journal/write-queue.js';
 import type { DataSize } from '../memory/data-size.js';
 import type { Entry } from '../memory/entry.js';
-import { COPIED_SHORT_MAX } from '../memory/limits.js';
+import { COPIED_SHORT_MAX, ENTRY_OVERHEAD_BYTES } from '../memory/limits.js';
 import type { ObjectCache } from '../memory/object-cache.js';
-import { DEAD, EXPIRING, fillNote, isLiveRecord, RECORD_NOTE_BYTES, renewNote } from '../memory/record.js';
+import { DEAD, EXPIRING, fillNote, isLiveRecord, RECORD_NOTE_BYTES, renewNote, standingOf } from '../memory/record.js';
 import type { RecordObserver } from '../memory/record-observer.js';
-import type { Space } from '../memory/space.js';
 import { BUFFER, type Durability, PENDING, STORED, type StoreAnswer, type WriteWaiter } from '../memory/waiters.js';
 import type { Clock } from '../ports/clock.js';
 import { type Address, isElement, type KeyMark, type RowMark } from '../ring/address.js';
@@ -36,7 +35,6 @@ import { firstExpiryMs, withoutExpired } from '../version/expired.js';
 import type { RowGroup } from '../version/row-group.js';
 import { copyShort } from '../version/words.js';
 import { HELD_FAST_SHARE_MAX } from './limits.js';
-import { isLot } from './lots.js';
 import type { Watermarks } from './watermarks.js';
 
 /** With `BUFFER` a write is acknowledged before the store has it. */
@@ -61,7 +59,6 @@ export interface RecordKeepers {
   readonly counts: KeyCounts;
   readonly collections: Collections;
   readonly size: DataSize;
-  readonly space: Space;
   readonly expiry: ExpiryFigures;
   readonly journal: Journal;
   readonly queue: WriteQueue;
@@ -69,7 +66,6 @@ export interface RecordKeepers {
 
 /** Replaces records: in memory at once, and in the store as the durability asks. */
 export class RecordWriter {
-  readonly #keepers: RecordKeepers;
   readonly #clock: Clock;
   readonly #identity: Identity;
   readonly #observer: RecordObserver;
@@ -88,7 +84,6 @@ export class RecordWriter {
   readonly #hearers = new Map<string, KeyWritten>();
 
   constructor(keepers: RecordKeepers) {
-    this.#keepers = keepers;
     this.#clock = keepers.clock;
     this.#identity = keepers.identity;
     this.#observer = keepers.observer;
@@ -163,8 +158,7 @@ export class RecordWriter {
     waiter: WriteWaiter,
   ): StoreAnswer {
     const { objects, isWhole } = rows;
-    const passes = isLot(this.#keepers, entries, rows);
-    const isAtOnce = durability === BUFFER && this.takesAtOnce && !passes;
+    const isAtOnce = durability === BUFFER && this.takesAtOnce;
     const changed: number[] = [];
     for (let index = 0; index < entries.length; index++) {
       const entry = this.#cache.table.at(entries[index]);
@@ -173,8 +167,7 @@ export class RecordWriter {
       // It was flushed since it was made.
       if (object === undefined || this.#watermarks.isFlushed(entry.db, object)) continue;
       if (object === record && durability <= entry.durable) continue;
-      if (object !== record) this.#put(entry, record, object, objectLength(object), passes);
-      else entry.passes &&= passes;
+      if (object !== record) this.#put(entry, record, object, objectLength(object));
       if (isAtOnce && !isWhole) this.#queue.later(entry);
       else changed.push(entry.id);
     }
@@ -183,18 +176,49 @@ export class RecordWriter {
     return isAtOnce ? STORED : PENDING;
   }
 
-  /** Replaces the record in memory, which is `replaced`. `passes`: it is part of a lot. The queue must be told to write it. */
-  #put(entry: Entry, replaced: Buffer | undefined, object: Buffer, length: number, passes = false): void {
+  /**
+   * Counts an element of a lot in place of `replaced`, its record so far. Returns its new record, which the caller writes. Undefined: nothing
+   * changes. `merges`: as for `writeTogether`.
+   */
+  pass(address: Address, replaced: Buffer | undefined, given: Buffer, merges: boolean): Buffer | undefined {
+    const { partition, db, key } = address;
+    const object = merges ? this.#merged(address, replaced, given) : given;
+    if (object === undefined || object === replaced || this.#watermarks.isFlushed(db, object)) return undefined;
+    const record = Buffer.allocUnsafe(objectLength(object) + RECORD_NOTE_BYTES);
+    this.#fill(record, replaced, object);
+    const row = { partition, db, key, keyHash: 0, fingerprint: versionFingerprint(record) | 0 };
+    const fingerprint = replaced === undefined ? 0 : versionFingerprint(replaced) | 0;
+    const bytes = ENTRY_OVERHEAD_BYTES + key.length + record.length;
+    this.#observer.changed(row, fingerprint, row.fingerprint);
+    if (replaced !== undefined) {
+      if (!this.#watermarks.isFlushed(db, replaced)) this.#counts.add(partition, db, standingOf(replaced), -1);
+      this.#countElement(address, replaced, -1, 0);
+    }
+    this.#counts.add(partition, db, standingOf(record), 1);
+    this.#countElement(address, record, 1, bytes);
+    this.#size.changed(partition, replaced === undefined ? bytes : record.length - replaced.length);
+    this.#keyWritten?.(row, fingerprint === row.fingerprint, record);
+    return record;
+  }
+
+  /** `record` has room for `object` and a note. */
+  #fill(record: Buffer, replaced: Buffer | undefined, object: Buffer): void {
+    const length = record.length - RECORD_NOTE_BYTES;
+    fillNote(record, replaced, this.#identity.actorBytes);
+    if (length <= COPIED_SHORT_MAX) copyShort(object, 0, record, 0, length);
+    else object.copy(record, 0, 0, length);
+  }
+
+  /** Replaces the record in memory, which is `replaced`. The queue must be told to write it. */
+  #put(entry: Entry, replaced: Buffer | undefined, object: Buffer, length: number): void {
     const isHeld = replaced !== undefined && !this.#watermarks.isFlushed(entry.db, replaced);
     if (isHeld && entry.standing === EXPIRING && !isElement(entry)) this.#expiry.leaves(entry, replaced, object);
     const fingerprint = fingerprintOf(entry, replaced);
     const bytesBefore = entry.bytes;
     this.#leaves(entry, isHeld);
     const record = entry.replaceRecord(length + RECORD_NOTE_BYTES);
-    fillNote(record, replaced, this.#identity.actorBytes);
-    if (length <= COPIED_SHORT_MAX) copyShort(object, 0, record, 0, length);
-    else object.copy(record, 0, 0, length);
-    this.#came(entry, record, fingerprint, bytesBefore, passes);
+    this.#fill(record, replaced, object);
+    this.#came(entry, record, fingerprint, bytesBefore);
   }
 
   /**
@@ -217,7 +241,7 @@ export class RecordWriter {
     const record = entry.replaceRecord(replacingBytes(replaced, actor, written) + RECORD_NOTE_BYTES);
     fillNote(record, replaced, this.#identity.actorBytes);
     writeReplacing(record, replaced, actor, counter, written);
-    this.#came(entry, record, fingerprint, bytesBefore, false);
+    this.#came(entry, record, fingerprint, bytesBefore);
     this.#queue.later(entry);
     return record;
   }
@@ -233,7 +257,7 @@ export class RecordWriter {
   }
 
   /** `record`, the entry's, merged with `object`: the record itself if that adds nothing. Undefined: `object` was flushed. */
-  #merged(entry: Entry, record: Buffer | undefined, object: Buffer): Buffer | undefined {
+  #merged(entry: KeyMark, record: Buffer | undefined, object: Buffer): Buffer | undefined {
     const { db } = entry;
     const survivors = this.#watermarks.survivorsOf(db, object);
     if (survivors === undefined) return undefined;
@@ -274,7 +298,7 @@ export class RecordWriter {
   drop(entry: Entry, record: Buffer, waiter: WriteWaiter): void {
     this.#gone(entry, record);
     this.#counts.add(entry.partition, entry.db, entry.standing, -1);
-    this.#countElement(entry, -1);
+    if (isElement(entry)) this.#countElement(entry, entry.record, -1, 0);
     if (entry.standing === EXPIRING && !isElement(entry)) this.#expiry.leaves(entry, record, undefined);
     this.#queue.remove(entry, waiter);
   }
@@ -282,37 +306,33 @@ export class RecordWriter {
   /** `isHeld`: the key has a record that was not flushed. */
   #leaves(entry: Entry, isHeld: boolean): void {
     if (isHeld) this.#counts.add(entry.partition, entry.db, entry.standing, -1);
-    this.#countElement(entry, -1);
+    if (isElement(entry)) this.#countElement(entry, entry.record, -1, 0);
     if (!isHeld || entry.standing === DEAD) this.keyCame(entry.address);
   }
 
   /** The entry has a new record. The previous one had this fingerprint. */
-  #came(entry: Entry, record: Buffer, fingerprint: number, bytesBefore: number, passes: boolean): void {
+  #came(entry: Entry, record: Buffer, fingerprint: number, bytesBefore: number): void {
     entry.fingerprint = versionFingerprint(record) | 0;
     this.#observer.changed(entry, fingerprint, entry.fingerprint);
     this.#cache.wrote(entry, record, bytesBefore);
-    // What expires is looked for in memory first.
-    if (passes) entry.passes = isElement(entry) && entry.expiresMs === 0;
     this.#queue.changed(entry, bytesBefore);
     this.#counts.add(entry.partition, entry.db, entry.standing, 1);
-    this.#countElement(entry, 1);
-    if (entry.standing === DEAD && !isElement(entry)) this.#hideElements(entry, record);
+    if (isElement(entry)) this.#countElement(entry, record, 1, entry.bytes);
+    else if (entry.standing === DEAD) this.#hideElements(entry, record);
     this.#size.changed(entry.partition, fingerprint === 0 ? entry.bytes : entry.bytes - bytesBefore);
     if (this.#keyWritten !== undefined) this.#keyWritten(entry, fingerprint === entry.fingerprint, record);
   }
 
-  /** Its record comes (1) or goes (-1). */
-  #countElement(entry: Entry, change: 1 | -1): void {
-    if (!isElement(entry)) return;
-    const { db, record } = entry;
-    const left = record && this.#watermarks.survivorsOf(db, record);
+  /** Its record comes (1), and takes so many bytes, or goes (-1). */
+  #countElement(row: RowMark, record: Buffer | undefined, change: 1 | -1, bytes: number): void {
+    const left = record && this.#watermarks.survivorsOf(row.db, record);
     if (left === undefined) return;
     const dot = newestDot(left);
     const lives = isLiveRecord(left);
-    if (change === 1) this.#collections.wrote(entry, dot, lives, entry.bytes);
+    if (change === 1) this.#collections.wrote(row, dot, lives, bytes);
     if (!lives) return;
-    if (change === 1) this.#collections.noteRun(entry, dot, left);
-    this.#collections.add(entry, change, versionFingerprint(left), dot, moreIn(left));
+    if (change === 1) this.#collections.noteRun(row, dot, left);
+    this.#collections.add(row, change, versionFingerprint(left), dot, moreIn(left));
   }
 
   /** The deletion of a collection says what it has seen. The elements that are left of it do not count any more. */

@@ -72,6 +72,8 @@ import { FilterRenewal } from './filter-renewal.js';
 import { FlushedRows } from './flushed-rows.js';
 import { KeyLoader } from './key-loader.js';
 import { DIRTY_SHARE_MAX, HELD_FAST_SHARE_MAX, SOON_MS } from './limits.js';
+import { Lots, type StoredRows } from './lots.js';
+import { PassingRows } from './passing-rows.js';
 import { type KeyCame, type KeyWritten, RecordWriter } from './record-writer.js';
 import { ReplicaScans } from './replica-scans.js';
 import { WarmUp } from './warm-up.js';
@@ -129,7 +131,7 @@ const CLOSED: Failure = { code: 'StoreFailed', reason: 'the node is stopping' };
 
 export class Replica {
   readonly #world: ReplicaWorld;
-  readonly #store: Store;
+  readonly #store: PassingRows;
   readonly #identity: Identity;
   readonly #cache: ObjectCache;
   readonly #walker: Entry;
@@ -158,6 +160,7 @@ export class Replica {
   readonly scans: ReplicaScans;
   /** Of collections, in order. */
   readonly elements: Elements;
+  readonly lots: Lots;
   /** To be told of keys that requests will ask for soon, where there are several of them. */
   readonly ahead: KeysAhead;
   /** What expires later can't have expired. */
@@ -165,10 +168,10 @@ export class Replica {
   #refusedWrites = 0;
   #closed = false;
 
-  /** `recovered`: what a crash has left in the journal of `store`. */
+  /** `recovered`: what a crash has left in the journal of `disk`. */
   constructor(
     world: ReplicaWorld,
-    store: Store,
+    disk: Store,
     identity: Identity,
     options: ReplicaOptions,
     recovered: RecoveredRows,
@@ -177,6 +180,7 @@ export class Replica {
     const { partitionCount, memoryBytesMax, flushPeriodMs, secret, expiryClock = world.clock } = options;
     const { isHeldBack = () => false } = options;
     this.#world = world;
+    const store = new PassingRows(world, disk);
     this.#store = store;
     this.#identity = identity;
     this.#cache = new ObjectCache(partitionCount, memoryBytesMax, secret);
@@ -205,7 +209,7 @@ export class Replica {
       recovered,
     );
     this.#recovered = new RecoveredEntries(world, recovered, this.#cache, this.#journal);
-    this.#queue = new WriteQueue(world, store, this.#cache, this.#journal, flushPeriodMs);
+    this.#queue = new WriteQueue(world, disk, this.#cache, this.#journal, flushPeriodMs);
     this.scans = new ReplicaScans(
       store,
       world.log,
@@ -224,10 +228,18 @@ export class Replica {
       counts: this.#counts,
       collections: this.#collections,
       size: this.#size,
-      space: this.space,
       expiry: this.expiry,
       journal: this.#journal,
       queue: this.#queue,
+    });
+    this.lots = new Lots({
+      cache: this.#cache,
+      collections: this.#collections,
+      space: this.space,
+      store,
+      writer: this.#writer,
+      bringIn: (address) => this.#recovered.bringIn(address),
+      keep: (rows, merges, durability, waiter) => this.#keepTogether(rows, merges, durability, waiter),
     });
     this.#endOfTurn = new EndOfTurn(world.timers);
     this.#loader = new KeyLoader(
@@ -421,11 +433,23 @@ export class Replica {
   /**
    * Writes objects of several keys in one step: nobody reads some of them without the others. If they are whole, neither does
    * a start after a crash. `merges`: they came from elsewhere, as for `merge`; otherwise they replace what is held, as for
-   * `store`. Undefined: nothing was written, because some of the keys must be loaded first (`whenKnown`).
+   * `store`. Undefined: nothing was written, because some of the keys must be loaded first (`whenKnown`). `stored`: what `lots.read` has
+   * just found.
    */
-  writeTogether(rows: RowGroup, merges: boolean, durability: Durability, waiter: WriteWaiter): StoreAnswer | undefined {
+  writeTogether(
+    rows: RowGroup,
+    merges: boolean,
+    durability: Durability,
+    waiter: WriteWaiter,
+    stored?: StoredRows,
+  ): StoreAnswer | undefined {
     const refused = this.#refusal();
     if (refused !== undefined) return this.#refuse(refused, waiter);
+    if (this.lots.isLot(rows)) return this.lots.write(rows, merges, durability, waiter, stored);
+    return this.#keepTogether(rows, merges, durability, waiter);
+  }
+
+  #keepTogether(rows: RowGroup, merges: boolean, durability: Durability, waiter: WriteWaiter): StoreAnswer | undefined {
     const { addresses, objects } = rows;
     const pinned: number[] = [];
     const entries: number[] = [];
@@ -595,13 +619,14 @@ export class Replica {
 
   /** Writes all that is dirty now. Returns the first failure. */
   async writeDirty(): Promise<Failure | undefined> {
-    return this.#queue.writeDirty();
+    const [ofEntries, ofLots] = await Promise.all([this.#queue.writeDirty(), this.#store.whenWritten()]);
+    return ofEntries ?? ofLots;
   }
 
   /** Writes all that is dirty now, and settles the journal. Rejects with `StoreError`. */
   async flush(): Promise<void> {
     await this.#recovered.finish();
-    const failure = await this.#queue.flush();
+    const failure = (await this.#queue.flush()) ?? (await this.#store.whenWritten());
     if (failure?.code === 'StoreFailed') throw new StoreError(failure.reason);
   }
 
@@ -618,12 +643,14 @@ export class Replica {
       await this.#savedCounts.save();
     } finally {
       this.#queue.stop();
+      this.#store.stop();
     }
   }
 
   /** What the next start need not count. To be called after `close`. */
   keptCounts(): Buffer | undefined {
-    const kept = this.#queue.dirtyEntries === 0 ? this.#collections.kept((db) => this.flushedUpTo(db)) : [];
+    const isStored = this.#queue.dirtyEntries === 0 && this.#store.isEmpty;
+    const kept = isStored ? this.#collections.kept((db) => this.flushedUpTo(db)) : [];
     return kept.length === 0 ? undefined : encodeKept(kept);
   }
 

@@ -1,5 +1,8 @@
 import type { Failure } from '../failure.js';
+import { type Durability, PENDING, STORED, type StoreAnswer, type WriteWaiter } from '../memory/waiters.js';
 import type { Address } from '../ring/address.js';
+import type { RowGroup } from '../version/row-group.js';
+import type { StoredRows } from './lots.js';
 import type { Replica } from './replica.js';
 
 /** How often keys are loaded that leave memory again while the others are. */
@@ -30,4 +33,31 @@ export function whenKnown(
     else done(failure);
   };
   for (const address of unknown) replica.load(address, { loaded });
+}
+
+/** As `Replica.writeTogether` where it merges, whether or not the keys are in memory. The objects are copied. */
+export function mergeTogether(
+  replica: Replica,
+  rows: RowGroup,
+  durability: Durability,
+  waiter: WriteWaiter,
+): StoreAnswer {
+  const answer = replica.writeTogether(rows, true, durability, waiter);
+  if (answer !== undefined) return answer;
+  const { addresses, objects, isWhole } = rows;
+  const copies = { addresses, objects: objects.map((object) => Buffer.from(object)), isWhole };
+  const merge = (stored?: StoredRows): boolean => {
+    const later = replica.writeTogether(copies, true, durability, waiter, stored);
+    if (later === STORED) waiter.stored(undefined);
+    return later !== undefined;
+  };
+  const load = (): void =>
+    whenKnown(replica, addresses, (failure) => {
+      if (failure !== undefined || !merge()) waiter.stored(failure ?? NO_ROOM);
+    });
+  const isRead = replica.lots.read(copies, (stored) => {
+    if (stored === undefined || !merge(stored)) load();
+  });
+  if (!isRead) load();
+  return PENDING;
 }

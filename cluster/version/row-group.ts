@@ -1,6 +1,6 @@
 import type { Address } from '../ring/address.js';
 
-/** Objects that are written in one step, under their addresses: the first of these has the first object. */
+/** Objects that are written in one step, under their addresses: the first of these has the first object. No address comes twice. */
 export interface RowGroup {
   readonly addresses: readonly Address[];
   readonly objects: readonly Buffer[];

@@ -68,6 +68,8 @@ export class OwnRows implements RowsToRead, RowsToWrite {
   }
 
   put(rows: readonly RowPut[], loose: Policy['loose']): Promise<Failure | undefined> {
-    return new Promise((resolve) => spread(this.node, rows, loose === undefined ? {} : { loose }, resolve));
+    return new Promise((resolve) =>
+      spread(this.node, rows, loose === undefined ? {} : { loose, merges: true }, resolve),
+    );
   }
 }

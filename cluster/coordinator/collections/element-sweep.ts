@@ -9,11 +9,10 @@ import type { KeyspaceRow } from '../../keyspaces/keyspaces.js';
 import { isLiveRecord } from '../../memory/record.js';
 import { StoreError } from '../../ports/store.js';
 import type { Element } from '../../replica/elements.js';
-import { NO_ROOM, whenKnown } from '../../replica/when-known.js';
 import type { Address } from '../../ring/address.js';
 import { decodeObject, type ObjectBytes } from '../../version/codec.js';
 import { decodeSeen } from '../../version/collection.js';
-import { newestDot, newestLiveSibling, siblingCount } from '../../version/encoded.js';
+import { newestLiveSibling } from '../../version/encoded.js';
 import { foldSiblings } from '../../version/folded.js';
 import { COLLECTION, LARGE } from '../../version/kinds.js';
 import { type Dot, hasSeen, isLive, type VersionVector } from '../../version/object.js';
@@ -21,7 +20,7 @@ import { waits } from '../../version/rows-ahead.js';
 import { isLead } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import { GetOperation } from '../copies/get.js';
-import type { RowPut } from '../copies/row-put.js';
+import { madeRow, type RowPut } from '../copies/row-put.js';
 import { spread } from '../copies/spread.js';
 import { AskedCommands } from '../leading/asked.js';
 import { tidiedValue } from '../transaction/one-value.js';
@@ -206,21 +205,20 @@ export class ElementSweep extends BackgroundLoop {
       if (!(error instanceof StoreError)) throw error;
       return this.#giveUp(owner);
     }
-    const over = some
-      .filter(({ object }) => siblingCount(object) > 1 || isOver(newestDot(object)))
-      .map(({ name }) => owner.element(name));
-    let rows: RowPut[] = [];
-    const failure = await new Promise((resolve) => {
-      whenKnown(node.replica, over, (unknown) => {
-        if (unknown !== undefined && unknown !== NO_ROOM) return resolve(unknown);
-        // As they are now, in the turn that writes them. Those that do not fit into memory together are taken as they were read.
-        rows =
-          unknown === undefined
-            ? over.flatMap((address) => without(isOver, address, node.replica.peek(address), true))
-            : some.flatMap(({ name, object }) => without(isOver, owner.element(name), object, false));
-        spread(node, rows, {}, resolve);
-      });
-    });
+    const { hybridClock } = node;
+    let counter = hybridClock.next();
+    const mint = (seen: number): number => {
+      if (seen < counter) return counter;
+      hybridClock.observe(seen);
+      counter = hybridClock.next();
+      return counter;
+    };
+    const rows: RowPut[] = [];
+    for (const { name, object } of some) {
+      const left = without(isOver, object, mint);
+      if (left !== undefined) rows.push(madeRow(owner.element(name), left));
+    }
+    const failure = await new Promise((resolve) => spread(node, rows, { merges: true }, resolve));
     if (failure !== undefined) return this.#giveUp(owner);
     return some.length < ROWS_AT_ONCE ? undefined : { from: `${some.at(-1)?.name}\0`, hasDeleted: rows.length > 0 };
   }

@@ -89,12 +89,11 @@ export const ROWS_WRITTEN_AT_ONCE = 512;
  * How many elements of a collection that a transaction makes are written before others have their turn, and how many such steps are under way.
  * Other requests wait behind all of these, at each replica.
  */
-export const NEW_ELEMENTS_AT_ONCE = 128;
+export const NEW_ELEMENTS_AT_ONCE = 256;
 export const NEW_IN_RUNS_AT_ONCE = 1_024;
 export const NEW_STEPS_UNDER_WAY_MAX = 2;
-/** After this time more steps are under way: others wait for the keys. */
-export const NEW_HURRIED_AFTER_US = 5_000_000;
-export const NEW_HURRIED_STEPS_MAX = 8;
+/** So many of them are sorted before others have their turn. */
+export const SORTED_AT_ONCE = 1_024;
 assert(NEW_ELEMENTS_AT_ONCE >= LOT_ROWS_MIN);
 /** How often a step is tried, and how long apart. */
 export const NEW_TRIES_MAX = 4;

@@ -28,12 +28,11 @@ import { allKnowRuns, ElementRuns, together, writtenRun } from './element-runs.j
 import {
   NEW_AGAIN_MS,
   NEW_ELEMENTS_AT_ONCE,
-  NEW_HURRIED_AFTER_US,
-  NEW_HURRIED_STEPS_MAX,
   NEW_IN_RUNS_AT_ONCE,
   NEW_STEPS_UNDER_WAY_MAX,
   NEW_TRIES_MAX,
 } from './limits.js';
+import { inOrderOfRows } from './row-order.js';
 
 const NOT_IN_TIME: Failure = {
   code: 'Overloaded',
@@ -80,7 +79,13 @@ export async function writeNew(
   if (made === undefined) return TOO_MANY_ACTORS;
   node.hybridClock.observe(dot.counter);
   const joins = allKnowRuns(routes, address, type);
-  const failed = await putAll(node, rows, rowsAhead(address, type, elements, dot, joins), goesOn);
+  const pause = (): Promise<void> => {
+    goesOn();
+    return new Promise((resolve) => void world.timers.endOfTurn(resolve));
+  };
+  // Lists and streams come in that order.
+  const ordered = ElementRuns.of(type) === undefined ? await inOrderOfRows(elements, pause) : elements;
+  const failed = await putAll(node, rows, rowsAhead(address, type, ordered, dot, joins), goesOn);
   if (failed === undefined) return made;
   remains.add(address);
   return failed;
@@ -119,8 +124,7 @@ async function putAll(
   steps: Iterable<readonly RowPut[]>,
   goesOn: () => void,
 ): Promise<Failure | undefined> {
-  const { clock, timers } = node.world;
-  const hurriedUs = clock.monotonicUs() + NEW_HURRIED_AFTER_US;
+  const { timers } = node.world;
   let failed: Failure | undefined;
   let count = 0;
   let lastLot: readonly RowPut[] | undefined;
@@ -138,8 +142,7 @@ async function putAll(
     underWay.add(step);
     // A lot waits for the store, so others have their turn anyway.
     if (lastLot === undefined) await new Promise<void>((resolve) => void timers.after(0, resolve));
-    const most = clock.monotonicUs() < hurriedUs ? NEW_STEPS_UNDER_WAY_MAX : NEW_HURRIED_STEPS_MAX;
-    if (underWay.size >= most) await Promise.race(underWay);
+    if (underWay.size >= NEW_STEPS_UNDER_WAY_MAX) await Promise.race(underWay);
   }
   await Promise.all(underWay);
   const last = lastLot;

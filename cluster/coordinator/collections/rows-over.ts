@@ -1,31 +1,33 @@
 /** What the sweep (`element-sweep.ts`) makes of single rows. Pure. */
 import { isLiveRecord } from '../../memory/record.js';
-import type { Address } from '../../ring/address.js';
+import { type ActorId, actorBytes } from '../../version/actor.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../../version/codec.js';
 import { decodeCollection } from '../../version/collection.js';
-import { newestDot, newestKind, siblingCount } from '../../version/encoded.js';
+import { encodeReplacing, highestCounter, newestDot, newestKind, siblingCount } from '../../version/encoded.js';
 import { COLLECTION } from '../../version/kinds.js';
 import { type Dot, hasSeen } from '../../version/object.js';
-import type { RowPut } from '../copies/row-put.js';
 import { DELETED } from './element-rows.js';
 
-/** The write that takes from a row what is over, if anything is. `isPresent`: the replica has just this. Otherwise what has come since stays. */
+/**
+ * The actor of the tombstones that any node's sweep leaves. It writes nothing else, so a later dot of it takes the place of no element that the
+ * sweep has not seen. That is why a row need not be in memory, and may have changed since it was read.
+ */
+const SWEEPER = 'fffffffe00000000' as ActorId;
+const SWEEPER_BYTES = actorBytes(SWEEPER);
+
+/** A row without what is over. Undefined: nothing is. `mint` gives a counter above the one that it gets. */
 export function without(
   isOver: (dot: Dot) => boolean,
-  address: Address,
-  object: ObjectBytes | null | undefined,
-  isPresent: boolean,
-): RowPut[] {
-  if (!object || !isLiveRecord(object)) return [];
-  if (siblingCount(object) === 1) {
-    if (!isOver(newestDot(object))) return [];
-    return [{ address, context: isPresent ? undefined : decodeObject(object).clock, written: [DELETED] }];
-  }
+  object: ObjectBytes,
+  mint: (seen: number) => number,
+): ObjectBytes | undefined {
+  if (!isLiveRecord(object)) return undefined;
+  const deleted = (): ObjectBytes => encodeReplacing(object, SWEEPER_BYTES, mint(highestCounter(object)), DELETED);
+  if (siblingCount(object) === 1) return isOver(newestDot(object)) ? deleted() : undefined;
   const { clock, siblings } = decodeObject(object);
   const left = siblings.filter(({ dot }) => !isOver(dot));
-  if (left.length === siblings.length) return [];
-  if (!left.some(({ tombstone }) => !tombstone)) return [{ address, context: clock, written: [DELETED] }];
-  return [{ address, context: undefined, written: [], made: encodeObject({ clock, siblings: left }) }];
+  if (left.length === siblings.length) return undefined;
+  return left.every(({ tombstone }) => tombstone) ? deleted() : encodeObject({ clock, siblings: left });
 }
 
 /**

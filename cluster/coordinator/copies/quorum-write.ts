@@ -391,6 +391,7 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
       this.#settledBehind();
       return;
     }
+    if (this.#policy.merges === true && this.#localWaits > 0 && this.#localFailure === undefined) return;
     const w = this.#w;
     const verdict = putVerdict(
       this.#policy.onlyHere === true ? 1 : w,

@@ -29,6 +29,8 @@ export interface Policy {
   readonly isDue?: boolean;
   /** The `made` objects need not reach a store together. They are as safe as this says, or as their keyspace does if that is safer. */
   readonly loose?: 'log' | 'fsync';
+  /** All rows are `made`, and go to the others as they are. The own replica merges them as those do, and is waited for. */
+  readonly merges?: boolean;
   /** This primary has the `made` objects already. It counts as if it had acknowledged. */
   readonly heldBy?: NodeId;
   /** Only the own replica is written. Whoever hears of the end sends the objects to the others. */

@@ -1,6 +1,7 @@
 /** HOT PATH. The objects of one write: how they come of its rows, and how a replica is given them. Who gets them is up to `quorum-write.ts`. */
 import type { Failure } from '../../failure.js';
 import { type Durability, STORED, type StoreAnswer, type WriteWaiter } from '../../replica/replica.js';
+import { mergeTogether } from '../../replica/when-known.js';
 import type { NodeId } from '../../ring/ring.js';
 import { SPARE_BYTES_MIN, type SpareBlock, spareMemory } from '../../spare-memory.js';
 import type { ObjectBytes } from '../../version/codec.js';
@@ -52,6 +53,11 @@ export class WrittenObjects {
     const rows = this.#rows;
     for (let at = 0; at < rows.length; at++) {
       const row = rows[at];
+      if (row.made !== undefined && this.#policy.merges === true) {
+        hybridClock.observe(highestCounter(row.made));
+        this.all[at] = row.made;
+        continue;
+      }
       let local = replica.peek(row.address);
       if (local === undefined) local = unknown;
       if (local === undefined) return NOT_IN_MEMORY;
@@ -67,7 +73,7 @@ export class WrittenObjects {
     const { replica } = this.#node;
     const rows = this.#rows;
     // What another node has written already is no write of this one.
-    const merges = this.#policy.heldBy !== undefined;
+    const merges = this.#policy.heldBy !== undefined || this.#policy.merges === true;
     if (rows.length === 1) {
       const { address } = rows[0];
       if (merges) return replica.merge(address, this.all[0], durability, waiter);
@@ -77,6 +83,7 @@ export class WrittenObjects {
     const isWhole = !merges && this.#policy.loose === undefined && rows.some(({ made }) => made !== undefined);
     this.#group = { addresses: rows.map(({ address }) => address), objects: this.all, isWhole };
     replica.ahead.again();
+    if (this.#policy.merges === true) return mergeTogether(replica, this.#group, durability, waiter);
     return replica.writeTogether(this.#group, merges, durability, waiter);
   }
 

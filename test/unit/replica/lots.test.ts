@@ -1,7 +1,9 @@
 import test from 'ava';
+import { RETRY_MAX_MS } from '../../../cluster/journal/limits.js';
+import { StoreError } from '../../../cluster/ports/store.js';
 import { LOT_COLLECTION_MIN, LOT_ROWS_MIN } from '../../../cluster/replica/limits.js';
-import { BUFFER, LOG, STORED } from '../../../cluster/replica/replica.js';
-import { whenKnown } from '../../../cluster/replica/when-known.js';
+import { BUFFER, FSYNC, LOG, STORED } from '../../../cluster/replica/replica.js';
+import { mergeTogether } from '../../../cluster/replica/when-known.js';
 import { addressAt } from '../address-at.js';
 import { ManualWorld } from '../storage/manual-world.js';
 import { copyOfDisk, foreignObject, OpenedReplica, partitionOfKey, shownValue } from './opened-replica.js';
@@ -11,6 +13,7 @@ const ACTOR = 'ff00000000000001';
 const MEMORY = { memoryBytesMax: 100_000_000 };
 const ROWS = 256;
 
+/** Not in the order of their rows. */
 const names = (prefix: string, count = ROWS): string[] => Array.from({ length: count }, (_, at) => prefix + at);
 
 /** Resolves when the replica has acknowledged them. Without a value they are deleted. */
@@ -20,10 +23,7 @@ function write(opened: OpenedReplica, some: readonly string[], counter: number, 
   const objects = some.map(() => foreignObject(ACTOR, counter, value ?? '', value === undefined));
   return world.timers.until(
     new Promise((stored) => {
-      whenKnown(replica, addresses, () => {
-        if (replica.writeTogether({ addresses, objects, isWhole }, true, BUFFER, { stored }) === STORED)
-          stored(undefined);
-      });
+      if (mergeTogether(replica, { addresses, objects, isWhole }, BUFFER, { stored }) === STORED) stored(undefined);
     }),
   );
 }
@@ -52,7 +52,7 @@ test('elements that come and go in lots take no room in memory or in the journal
   const { journalBytes } = opened.replica.stats();
   await write(opened, names('stays'), 2, 'v');
   await write(opened, names('goes'), 3, 'v');
-  await write(opened, names('goes'), 4);
+  await write(opened, names('goes').sort(), 4);
   t.is(inMemory(opened, [...names('stays'), ...names('goes')]), 0);
   t.is(opened.replica.stats().journalBytes, journalBytes);
   const summary = opened.replica.elements.knownSummary(OWNER);
@@ -77,14 +77,55 @@ test('the journal does not undo the deletion of many elements that it holds', as
   t.is(await next.world.timers.until(next.replica.elements.count(OWNER)), LOT_COLLECTION_MIN);
 });
 
-test('a lot that the store has refused stays in memory until it is written', async (t) => {
+test('a lot in the order of its rows is merged with what the store has, and no row is loaded', async (t) => {
+  const opened = await withLongCollection();
+  const sorted = names('m').sort();
+  await write(opened, sorted, 2, 'v');
+  const { loads } = opened.replica.stats();
+  await write(opened, sorted.slice(0, ROWS / 2), 3);
+  t.is(opened.replica.stats().loads, loads);
+  t.is(opened.replica.elements.knownSummary(OWNER)?.count, LOT_COLLECTION_MIN + ROWS + ROWS / 2);
+  t.deepEqual(await valuesOf(await afterCrash(opened), 'm'), Array(ROWS / 2).fill('v'));
+});
+
+test('a lot that the store has refused is shown, and is written when the store works again', async (t) => {
   const opened = await withLongCollection();
   opened.store.failWrites = 'broken';
   t.like(await write(opened, names('m'), 2, 'v'), { code: 'StoreFailed' });
-  t.is(inMemory(opened, names('m')), ROWS);
+  t.deepEqual(await valuesOf(opened, 'm'), Array(ROWS).fill('v'));
+  t.like(await opened.world.timers.until(opened.replica.writeDirty()), { code: 'StoreFailed' });
+  t.is(opened.replica.keptCounts(), undefined);
   opened.store.failWrites = undefined;
-  await opened.world.timers.until(opened.replica.writeDirty());
+  await opened.world.timers.advance(RETRY_MAX_MS + 10);
   t.deepEqual(await valuesOf(await afterCrash(opened), 'm'), Array(ROWS).fill('v'));
+});
+
+test('a lot that is written once more does not undo a later one', async (t) => {
+  const opened = await withLongCollection();
+  const { store, world } = opened;
+  const { write: writeRows } = store;
+  store.write = (_writes, _sync, done) => {
+    store.write = writeRows;
+    world.timers.after(50, () => done(new StoreError('broken')));
+  };
+  const first = write(opened, names('m').sort(), 2, 'first');
+  const later = await write(opened, names('m').sort(), 3, 'later');
+  await first;
+  await world.timers.advance(RETRY_MAX_MS + 10);
+  t.deepEqual(await valuesOf(opened, 'm'), Array(ROWS).fill(later === undefined ? 'later' : 'first'));
+});
+
+test('a lot that is synced outlasts a loss of power with those before it, also if it brings nothing new', async (t) => {
+  const opened = await withLongCollection();
+  const { replica, store, world } = opened;
+  const sorted = names('n').sort();
+  await write(opened, names('m').sort(), 2, 'v');
+  await write(opened, sorted, 2, 'v');
+  const addresses = sorted.map((name) => OWNER.element(name));
+  const rows = { addresses, objects: sorted.map(() => foreignObject(ACTOR, 2, 'v')), isWhole: false };
+  await world.timers.until(new Promise((stored) => mergeTogether(replica, rows, FSYNC, { stored })));
+  const next = await OpenedReplica.openWarm(world, { ...MEMORY, disk: store.crash('power') });
+  t.deepEqual([...(await valuesOf(next, 'm')), ...(await valuesOf(next, 'n'))], Array(2 * ROWS).fill('v'));
 });
 
 test('an element that is written again while its lot waits stays in memory', async (t) => {
@@ -92,9 +133,36 @@ test('an element that is written again while its lot waits stays in memory', asy
   const lot = write(opened, names('m'), 2, 'v');
   opened.replica.merge(OWNER.element('m0'), foreignObject(ACTOR, 3, 'again'), LOG, { stored: () => undefined });
   await lot;
-  await opened.world.timers.until(opened.replica.writeDirty());
+  await opened.world.timers.advance(10);
   t.is(inMemory(opened, names('m')), 1);
   t.is((await valuesOf(await afterCrash(opened), 'm'))[0], 'again');
+});
+
+test('a scan for a lot is not used if one of its rows has left memory since', async (t) => {
+  const opened = await withLongCollection();
+  const { replica, store, world } = opened;
+  const sorted = names('m').sort();
+  await write(opened, sorted, 2, 'v');
+  const scan = store.scan.bind(store);
+  let goOn = (): void => undefined;
+  const held = new Promise<void>((resolve) => (goOn = resolve));
+  store.scan = (...asked) => {
+    const rows = scan(...asked);
+    return { next: (count) => held.then(() => rows.next(count)), close: () => rows.close() };
+  };
+  const addresses = sorted.map((name) => OWNER.element(name));
+  const objects = sorted.map(() => foreignObject(ACTOR, 3, 'older'));
+  const late = new Promise((stored) => mergeTogether(replica, { addresses, objects, isWhole: false }, LOG, { stored }));
+  replica.merge(addresses[5], foreignObject(ACTOR, 4, 'newer'), LOG, { stored: () => undefined });
+  await world.timers.advance(10);
+  await world.timers.until(replica.flush());
+  replica.boundMemory(1);
+  await world.timers.advance(1_000);
+  t.is(inMemory(opened, sorted), 0);
+  replica.boundMemory(MEMORY.memoryBytesMax);
+  goOn();
+  await world.timers.until(late);
+  t.is((await valuesOf(opened, 'm'))[5], 'newer');
 });
 
 test('few elements, changed ones, those of a transaction and those of a cache are no lot', async (t) => {
