@@ -626,9 +626,10 @@ export class ClusterNode {
     this.peers.stop();
     const texts = [this.libraries, this.users, this.configuredUsers, this.following];
     await Promise.all([this.replica, ...texts, ...this.#tasks].map((part) => part.stop()));
-    await this.#coordination.turns.kept.save();
+    const saveOpen = await this.#coordination.turns.kept.stop();
     await this.replica.close();
     await this.#identity.close(this.hybridClock.furthest, this.replica.keptCounts());
+    await saveOpen();
   }
 
   #isMember(actor: ActorId): boolean {

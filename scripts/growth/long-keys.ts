@@ -32,10 +32,10 @@ const READY_MS = 300_000;
 const FILL_ELEMENTS_UNDER_WAY = 4_000;
 const REPEATS = 21;
 const US_A_MS = 1000;
-/** Nodes count as idle when they take less than a fifth of a processor each for so long. They get ten seconds to become so. */
+/** Nodes count as idle when they take less than a fifth of a processor each for so long. They get five minutes to become so. */
 const IDLE_MS = 100;
 const IDLE_SHARE = 0.2;
-const IDLE_LOOKS_MAX = 100;
+const IDLE_LOOKS_MAX = 3_000;
 
 export interface LongKeyCost {
   readonly title: string;

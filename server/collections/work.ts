@@ -2,7 +2,7 @@
 export type Work<T> = Generator<undefined, T, undefined>;
 
 /** How many items it looks at before it yields. */
-export const ITEMS_A_STEP = 4_000;
+export const ITEMS_A_STEP = 2_000;
 
 /** Uses one item after the other. */
 export function* eachOf<I>(items: Iterable<I>, use: (item: I) => void): Work<void> {

@@ -1,6 +1,8 @@
 /** Long collections that are open before a command needs them: at the next lead, and after an orderly stop. */
 import assert from 'node:assert/strict';
 import test from 'ava';
+import { Elements } from '../../cluster/replica/elements.js';
+import { Address } from '../../cluster/ring/address.js';
 import { STORAGE_KIND } from '../../cluster/storage/layout.js';
 import { BUSY_MS } from './busy.js';
 import { runCommand } from './command.js';
@@ -225,6 +227,61 @@ for (const awayMs of [0, GONE_MS]) {
     t.is(atLead(), 0);
   });
 }
+
+test.serial('a lead that is killed leads again only when it has counted a long hash that was not open', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin([STRICT_ROW], 3, { smallElementsMax: 8 });
+  const [key, lead, , third] = story.key();
+  for (let at = 0; at < COUNT; at += 50) {
+    await story.run(lead, 'hset', key, ...NUMBERS.slice(at, at + 50).flatMap((name) => [`f${name}`, 'v']));
+  }
+  await story.pass(5 * GONE_MS);
+  const { summary } = Elements.prototype;
+  t.teardown(() => void Object.assign(Elements.prototype, { summary }));
+  let goOn = (): void => undefined;
+  const counted = new Promise<void>((resolve) => (goOn = resolve));
+  Elements.prototype.summary = async function (owner) {
+    if (this.knownSummary(owner) === undefined) await counted;
+    return summary.call(this, owner);
+  };
+  lead.crash('process');
+  await start(story, [lead]);
+  const { node } = lead;
+  assert(node !== undefined);
+  const atLead = rowsRead(lead);
+  await story.pass(3 * GONE_MS);
+  t.true(node.isCatchingUp);
+  t.is(await story.run(third, 'hlen', key), `:${COUNT}`);
+  t.is(atLead(), 0, 'it is not opened');
+  goOn();
+  await story.until('it has come in', () => !node.isCatchingUp);
+  t.is(await story.run(third, 'hlen', key), `:${COUNT}`);
+});
+
+test.serial('a node that is killed while it saves a sorted set has stopped in order all the same', async (t) => {
+  t.timeout(BUSY_MS);
+  const board = await Board.begin();
+  const { story, lead, third } = board;
+  await board.change(third, 50);
+  const store = lead.life?.store;
+  assert(store !== undefined);
+  const write = store.write.bind(store);
+  let isSaving = false;
+  store.write = (writes, sync, done) => {
+    isSaving ||= writes.some(({ key }) => key[0] === STORAGE_KIND.packed);
+    if (!isSaving) write(writes, sync, done);
+  };
+  lead.stop(() => undefined);
+  await story.until('it saves', () => isSaving);
+  lead.crash('process');
+  await start(story, [lead]);
+  const address = Address.of(0, Buffer.from(board.key), lead.node?.membership.ring().partitionCount ?? 0);
+  t.is(lead.node?.replica.elements.knownSummary(address)?.count, board.scores.size);
+  await story.pass(2 * GONE_MS);
+  const atLead = rowsRead(lead);
+  t.is(await board.shown(lead), board.inOrder);
+  t.is(atLead(), 0);
+});
 
 test.serial('a lead does not wait for a replica that has just started and has to count the members', async (t) => {
   t.timeout(BUSY_MS);

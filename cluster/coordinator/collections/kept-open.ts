@@ -7,7 +7,8 @@
  *            └─────────────────────> a node that receives the partition  opens it before it says that it holds that, if it will lead
  *   each node that has one open                                         takes over what others write, ten times a second
  *   a node that stops                                                   saves it (`saved-collections.ts`); its next start reads that
- *   a lead that was killed                                              has only noted its key. Others lead until it has read the rows
+ *   a lead that was killed                                              has only noted the keys, also of long ones that were not open.
+ *                                                                       Others lead until it has read the rows, or counted them
  * ```
  *
  * Nothing depends on any of this. A command still compares the collection with the rows of the own replica, and these with other replicas.
@@ -40,9 +41,8 @@ import {
   KEPT_TIMES_SMALL,
   KEPT_TOLD_LOOKS,
   OPEN_IDLE_MS,
-  SAVING_MS_MAX,
 } from './limits.js';
-import { emptyCollection, type OpenCollection, type OpenCollections } from './open-collections.js';
+import { emptyCollection, NO_HEAD, type OpenCollection, type OpenCollections } from './open-collections.js';
 import type { Opening } from './opening.js';
 import {
   readList,
@@ -50,8 +50,9 @@ import {
   removeAll,
   SAVED_MAX,
   type SavedCollection,
+  saveAll,
+  unsaved,
   writeList,
-  writePieces,
 } from './saved-collections.js';
 import { encodeQuestion } from './summary-message.js';
 
@@ -88,8 +89,10 @@ export class KeptOpen implements KeepsOpen {
   /** Ends when all that was to be opened is: one comes after the other. */
   #opening = Promise.resolve();
   #store: Store | undefined;
-  /** The names in its list. */
-  #noted = new Set<string>();
+  /** The heads in its list, by the name of the address. */
+  #noted = new Map<string, Buffer>();
+  /** The long collections that this node leads, as of the last `note`. */
+  #long: readonly Address[] = [];
   /** A node that stops does not wait until a million rows are counted. */
   #leaveCount: (() => void) | undefined;
   #timer: Timer | undefined;
@@ -160,13 +163,14 @@ export class KeptOpen implements KeepsOpen {
     this.#store = store;
     const all = (await this.#logged(readList(store))) ?? [];
     for (const saved of all) {
-      const { address, pieces, summary } = saved;
+      const { address, head, pieces, summary } = saved;
       // Only counts that an orderly stop has left tell that no row has changed since.
       if (pieces > 0 && identity.left !== undefined && isSame(summary, replica.elements.knownSummary(address))) {
         const changed = this.#followed(address, summary);
         this.#expect(address, true, () => this.#readSaved(store, saved, changed));
       } else if (routes.isFirst(address.partition)) {
-        this.#openSoon(address);
+        if (head.length > 0) this.#openSoon(address);
+        else this.#opening = this.#opening.then(() => this.#logged(this.#count(address)));
         this.isReopening = true;
       }
     }
@@ -179,55 +183,60 @@ export class KeptOpen implements KeepsOpen {
   #openSoon(address: Address): void {
     this.#expect(address, false, async (coming) => {
       coming.isHurried = true;
-      const held = await this.#head(address);
-      if (held === undefined || this.#isStopped) return undefined;
-      hide(this.#node, address, held);
-      await new Promise((resolve, reject) => {
-        this.#leaveCount = () => resolve(undefined);
-        this.#node.replica.elements.summary(address).then(resolve, reject);
-      });
+      await this.#count(address);
       return this.#readRows(address, coming);
     });
   }
 
-  async save(): Promise<void> {
-    const store = this.#store;
+  async #count(address: Address): Promise<void> {
+    const held = await this.#head(address);
+    if (held === undefined || this.#isStopped) return;
+    hide(this.#node, address, held);
+    await new Promise((resolve, reject) => {
+      this.#leaveCount = () => resolve(undefined);
+      this.#node.replica.elements.summary(address).then(resolve, reject);
+    });
+  }
+
+  async stop(): Promise<() => Promise<void>> {
     this.#isStopped = true;
     this.#timer?.stop();
     this.#leaveCount?.();
     await Promise.all([this.#opening, this.#looking]);
-    const areSome = this.#kept.size > 0 || this.#noted.size > 0;
-    if (areSome && store?.room.isShort === false) await this.#logged(this.#saveAll(store));
-  }
-
-  /** Lists the keys without their elements, in case this node is killed. */
-  #note(): void {
-    const store = this.#store;
-    if (store?.room.isShort !== false || [...this.#kept.keys()].every((name) => this.#noted.has(name))) return;
-    this.#noted = new Set(this.#kept.keys());
-    const all = Array.from(this.#kept.values(), ({ open: { address, head, summary } }, place) => {
-      return { address, head, summary, place, pieces: 0 };
-    });
-    this.#opening = this.#opening.then(() => this.#logged(writeList(store, all)));
-  }
-
-  async #saveAll(store: Store): Promise<void> {
-    const { clock } = this.#node.world;
-    const untilUs = clock.monotonicUs() + SAVING_MS_MAX * 1000;
-    const goesOn = (): boolean => clock.monotonicUs() < untilUs && !store.room.isShort;
-    await removeAll(store);
-    const saved: SavedCollection[] = [];
+    const current: OpenCollection[] = [];
     for (const { open } of [...this.#kept.values()].slice(0, SAVED_MAX)) {
       // When its fields expire is not saved.
-      if (!goesOn() || !(await this.#followUnused(open)) || Number.isFinite(open.expiries.firstMs)) continue;
-      const { address, head, key, summary } = open;
-      const packed = this.#isUnused(open) ? key.packed() : undefined;
-      if (packed === undefined) continue;
-      this.#open.remove(address);
-      const pieces = await writePieces(store, saved.length, packed, goesOn);
-      if (pieces !== undefined) saved.push({ address, head, summary, place: saved.length, pieces });
+      if (!(await this.#followUnused(open)) || Number.isFinite(open.expiries.firstMs) || !this.#isUnused(open))
+        continue;
+      this.#open.remove(open.address);
+      current.push(open);
     }
-    await writeList(store, saved);
+    return async () => {
+      const store = this.#store;
+      const areSome = current.length > 0 || this.#noted.size > 0;
+      if (areSome && store?.room.isShort === false) await this.#logged(saveAll(store, this.#node.world.clock, current));
+    };
+  }
+
+  /** Lists the long collections, in case this node is killed: those that it keeps open, and those that it would only have to count. */
+  note(): void {
+    const { replica, routes } = this.#node;
+    const isLong = (owner: Address): boolean => (replica.elements.knownSummary(owner)?.count ?? 0) >= this.#elementsMin;
+    this.#long = replica.elements.owners().filter((owner) => routes.isFirst(owner.partition) && isLong(owner));
+    this.#note();
+  }
+
+  #note(): void {
+    const store = this.#store;
+    if (store?.room.isShort !== false || this.#isStopped) return;
+    const closed = this.#long.filter(({ name }) => !this.#kept.has(name));
+    const all = [
+      ...Array.from(this.#kept.values(), ({ open: { address, head } }) => ({ address, head })),
+      ...closed.map((address) => ({ address, head: NO_HEAD })),
+    ];
+    if (all.every(({ address, head }) => this.#noted.get(address.name)?.equals(head) === true)) return;
+    this.#noted = new Map(all.map(({ address, head }) => [address.name, head]));
+    this.#opening = this.#opening.then(() => this.#logged(writeList(store, all.map(unsaved))));
   }
 
   #expect(address: Address, isSaved: boolean, read: (coming: Coming) => Promise<OpenCollection | undefined>): void {

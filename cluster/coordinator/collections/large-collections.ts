@@ -267,6 +267,7 @@ export class LargeCollections {
 
   tidy(): void {
     this.#open.tidy();
+    this.kept.note();
   }
 
   /** What has been written comes from somewhere else, or was not written after all. */

@@ -112,9 +112,9 @@ export const KEPT_GROWN_MAX = 2_000;
 /** The pause after each `GIVEN_AT_ONCE` elements of one that nobody waits for. It is only opened while this share of `openElementsMax` is enough. */
 export const AHEAD_PAUSE_MS = 1;
 export const AHEAD_SHARE_MAX = 0.5;
-/** A node that stops saves them in rows of so many bytes, for so long at most. */
+/** A node that stops saves them in rows of so many bytes, for so long at most. systemd waits for 90 s. */
 export const SAVED_ROW_BYTES = 512 * 1024;
-export const SAVING_MS_MAX = 5_000;
+export const SAVING_MS_MAX = 60_000;
 /** For how long that may take, and how old rows under a small collection are when they count as remains. */
 export const SPREAD_US_MAX = 30_000_000;
 export const REMAINS_AFTER_MS = 60_000;

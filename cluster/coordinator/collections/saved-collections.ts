@@ -4,19 +4,21 @@
  *
  * ```
  *   meta `packed`:  format u8 | count u32 | count × (partition u16 | db u8 | key | head | rows u32 | sum u32 | pieces u32)
- *                   0 pieces: a running node has noted the key, and saved nothing
+ *                   0 pieces: the key is noted, and nothing is saved. Without a head it was not open
  *   kind `packed`:  the place of the collection in that list as its partition, the number of a piece as its key: `PackedElements.pieces`
  * ```
  */
 import type { Summary } from '../../census/tally.js';
 import { type PackedElements, PIECES_FORMAT } from '../../packed/packed-elements.js';
+import type { Clock } from '../../ports/clock.js';
 import type { Store } from '../../ports/store.js';
 import { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import { kindRange, STORAGE_KIND, storageKey } from '../../storage/layout.js';
 import { readRow, writeRows } from '../../storage/store-calls.js';
 import { FieldReader, FieldWriter, readable, readEach } from '../../wire/byte-fields.js';
-import { SAVED_ROW_BYTES } from './limits.js';
+import { SAVED_ROW_BYTES, SAVING_MS_MAX } from './limits.js';
+import type { OpenCollection } from './open-collections.js';
 
 /** Places are partitions of storage keys. */
 export const SAVED_MAX = 2 ** 16;
@@ -32,21 +34,28 @@ export interface SavedCollection {
   readonly pieces: number;
 }
 
+/** For the list: a collection of which nothing is saved. */
+export function unsaved({ address, head }: Pick<SavedCollection, 'address' | 'head'>, place: number): SavedCollection {
+  return { address, head, summary: { count: 0, sum: 0 }, place, pieces: 0 };
+}
+
 // All of these reject with `StoreError`.
 
-/** Resolves to how many pieces were written. Undefined: `goesOn` did not hold before the last one. */
-export async function writePieces(
-  store: Store,
-  place: number,
-  packed: PackedElements,
-  goesOn: () => boolean,
-): Promise<number | undefined> {
-  let count = 0;
-  for (const value of packed.pieces(SAVED_ROW_BYTES)) {
-    if (!goesOn()) return undefined;
-    await writeRows(store, [{ key: pieceKey(place, count++), value }], false);
+/** Whenever the process ends meanwhile, the list has all of them, with the pieces of those that were saved by then. */
+export async function saveAll(store: Store, clock: Clock, all: readonly OpenCollection[]): Promise<void> {
+  const untilUs = clock.monotonicUs() + SAVING_MS_MAX * 1000;
+  const list = all.map(unsaved);
+  await removeAll(store);
+  await writeList(store, list);
+  for (const [place, { key, summary }] of all.entries()) {
+    let pieces = 0;
+    for (const value of key.packed()?.pieces(SAVED_ROW_BYTES) ?? []) {
+      if (clock.monotonicUs() > untilUs || store.room.isShort) return;
+      await writeRows(store, [{ key: pieceKey(place, pieces++), value }], false);
+    }
+    list[place] = { ...list[place], summary, pieces };
+    await writeList(store, list);
   }
-  return count;
 }
 
 /** `all`: in the order of their places. */

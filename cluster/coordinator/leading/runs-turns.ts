@@ -68,12 +68,12 @@ export interface KeepsOpen {
   openAhead(address: Address): void;
   /** This node has received all rows of a partition. False: it opens what it is going to lead there, and has to be asked again. */
   isReadyFor(partition: Partition): boolean;
-  /** Finds what `save` has left. To be called before any row is written. */
+  /** Finds what the last run has left. To be called before any row is written. */
   recall(store: Store): Promise<void>;
   /** Whether it still reads the rows of collections that it led when it was killed. */
   readonly isReopening: boolean;
-  /** The node stops. */
-  save(): Promise<void>;
+  /** The node stops. Resolves to what saves the collections. That may take long, and nothing is lost without it. */
+  stop(): Promise<() => Promise<void>>;
 }
 
 export interface RunsTurns {
