@@ -198,6 +198,12 @@ export class Collections {
     }
   }
 
+  /** As `hide`, for a head. It also holds for rows that nobody has found yet: those that were written ahead of it would else count as waiting. */
+  hideByHead(owner: Address, hidden: VersionVector): void {
+    if (!this.#isNoted(owner.partition)) this.#collectionOf(owner.partition, owner);
+    this.hide(owner, hidden);
+  }
+
   /** Undefined: only a reader of all rows can tell. */
   extent(owner: Address, flushedUpTo: number): Extent | undefined {
     const collection = this.#collections[owner.partition]?.get(owner.name);

@@ -97,7 +97,7 @@ export class Elements {
 
   /** The key's own row hides the elements whose last write `hidden` has seen: they do not count. */
   hide(owner: Address, hidden: VersionVector): void {
-    this.#parts.collections.hide(owner, hidden);
+    this.#parts.collections.hideByHead(owner, hidden);
   }
 
   /**

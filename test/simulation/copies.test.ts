@@ -2,6 +2,9 @@
 import test from 'ava';
 import { AHEAD_MS_MAX, NEW_ELEMENTS_AT_ONCE } from '../../cluster/coordinator/collections/limits.js';
 import { LOT_COLLECTION_MIN } from '../../cluster/replica/limits.js';
+import { STORED } from '../../cluster/replica/replica.js';
+import { WarmUp } from '../../cluster/replica/warm-up.js';
+import { isElement } from '../../cluster/ring/address.js';
 import { newestLiveSibling } from '../../cluster/version/encoded.js';
 import { copyCollection } from '../../server/commands/keys/put-collection.js';
 import { runSteps } from '../../server/commands/steps.js';
@@ -276,4 +279,40 @@ test.serial('a transaction that says that it works keeps its keys for minutes', 
   });
   await story.pass(2 * MINUTE_MS + GONE_MS);
   t.is(asked.answer, 'done');
+});
+
+test.serial('a copy that nobody has looked at is there for a lead that has just started', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin(undefined, 3);
+  const [[from, copying], [to, lead]] = [story.key(), story.key()];
+  await story.run(copying, 'sadd', from, ...MEMBERS);
+  const copied = copy(story, copying, from, to);
+  await story.until('the copy', () => copied.answer !== undefined);
+  // It has not read its store yet when the first command comes.
+  const { start } = WarmUp.prototype;
+  t.teardown(() => void Object.assign(WarmUp.prototype, { start }));
+  WarmUp.prototype.start = () => undefined;
+  lead.crash('process');
+  lead.start();
+  await story.until('all nodes see each other', () => story.small.cluster.isWhole());
+  await story.pass(GONE_MS);
+  t.is(await story.run(lead, 'scard', to), `:${MEMBERS.length}`);
+});
+
+test.serial('a lead that has missed all rows of a copy fetches them for the first command', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin(undefined, 3);
+  const [[from], [to, lead, copying]] = [story.key(), story.key()];
+  await story.run(copying, 'sadd', from, ...MEMBERS);
+  const { node } = lead;
+  if (node === undefined) return t.fail('the lead does not run');
+  const { replica } = node;
+  const { writeTogether } = replica;
+  replica.writeTogether = (rows, ...rest) =>
+    rows.addresses.every(isElement) ? STORED : writeTogether.call(replica, rows, ...rest);
+  const copied = copy(story, copying, from, to);
+  await story.until('the copy', () => copied.answer !== undefined);
+  replica.writeTogether = writeTogether;
+  t.is(rowsAt(lead, to, MEMBERS), 0);
+  t.is(await story.run(lead, 'scard', to), `:${MEMBERS.length}`);
 });

@@ -14,6 +14,7 @@ import { QUERY_KIND } from '../../wire/queries.js';
 import type { Coordination } from '../coordination.js';
 import { encodeSameQuestion, type HeldVersion, isSame as isSameVersion } from '../copies/same-versions.js';
 import type { Target } from '../target.js';
+import { hiddenBy } from './element-rows.js';
 import {
   AGREE_PAUSE_MS,
   AGREE_TRIES_MAX,
@@ -152,7 +153,11 @@ export class Agreement {
       if (mayExchange && tries === 0 && (await this.#catchUp(address))) continue;
       if (!mayExchange && tries >= EXCHANGE_FROM_TRY) return undefined;
       // Rows that it has to load first may be under way.
-      if (tries >= EXCHANGE_FROM_TRY) await this.#exchange(peer, address);
+      if (tries >= EXCHANGE_FROM_TRY) {
+        await this.#exchange(peer, address);
+        // A replica that had no row has not noted what the head hides.
+        hideByOwnHead(this.#node, address);
+      }
       await new Promise<void>((resolve) => void world.timers.after(AGREE_PAUSE_MS, resolve));
     }
     return undefined;
@@ -244,6 +249,12 @@ export class Agreement {
     if (!isTheirs) await putTo(peer, row, joined, BUFFER);
     return true;
   }
+}
+
+/** What deleted collections have left under the key does not count. Its row has to be in memory. */
+export function hideByOwnHead({ replica, world }: Coordination, owner: Address): void {
+  const hidden = hiddenBy(replica.peek(owner) ?? null, world.clock.nowMs());
+  if (hidden !== undefined) replica.elements.hide(owner, hidden);
 }
 
 /** Nodes of earlier versions give an empty answer. */

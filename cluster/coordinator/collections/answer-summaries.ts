@@ -1,13 +1,13 @@
 /** Answers what the leads of large collections ask. */
 import { StoreError } from '../../ports/store.js';
 import { whenKnown } from '../../replica/when-known.js';
-import { type Address, elementName } from '../../ring/address.js';
+import { elementName } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import { objectLength, versionFingerprint } from '../../version/encoded.js';
 import { MalformedFields } from '../../wire/byte-fields.js';
 import type { AnswerQuery } from '../../wire/queries.js';
 import type { Coordination } from '../coordination.js';
-import { hiddenBy } from './element-rows.js';
+import { hideByOwnHead } from './agreement.js';
 import { MISSED_BYTES, MISSED_ROWS, NAMES_A_PAGE } from './limits.js';
 import {
   type CollectionQuestion,
@@ -45,7 +45,7 @@ export function answerSummaries(node: Coordination): AnswerQuery {
       return;
     }
     whenKnown(replica, [owner], (failure) => {
-      if (failure === undefined) hide(node, owner);
+      if (failure === undefined) hideByOwnHead(node, owner);
       const summary = kind === 'summary' ? replica.elements.knownSummary(owner) : undefined;
       if (failure !== undefined) answer(NOTHING);
       else if (summary !== undefined) answer(encodeSummary(summary));
@@ -80,12 +80,6 @@ function answerMissed(
     const next = from + looked;
     answer(encodeMissed({ next: next < missed.length ? next : 0, rows }));
   });
-}
-
-/** What deleted collections have left under the key does not count. */
-function hide({ replica, world }: Coordination, owner: Address): void {
-  const hidden = hiddenBy(replica.peek(owner) ?? null, world.clock.nowMs());
-  if (hidden !== undefined) replica.elements.hide(owner, hidden);
 }
 
 async function answerLater(
