@@ -113,6 +113,8 @@ export async function measureCollections(
     for (const elements of new Set(sizes)) {
       progress(`${kind.name}: ${elements.toLocaleString('en-US')} elements`);
       for (const { port } of [redis, first]) await fill(port, kind, from, elements);
+      // Its order by score counts too.
+      if (kind.type === 'zset') await ask(first.port, 'ZRANGE', KEY, '0', '0');
       const [ofRedis = 0, ...ofNodes] = (await bytes()).map((now, at) => (now - (before[at] ?? 0)) / elements);
       // What is added to measure counts as there afterwards.
       const rates: number[] = [];
