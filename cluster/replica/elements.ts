@@ -22,7 +22,7 @@ import { dotAt, newestDot, newestLiveSibling, siblingsOffset, versionFingerprint
 import { withoutExpired } from '../version/expired.js';
 import type { Dot, VersionVector } from '../version/object.js';
 import { isHidden } from '../version/rows-ahead.js';
-import { ELEMENTS_AT_ONCE_MIN, SCAN_ROWS, UNSETTLED_ELEMENTS_MAX } from './limits.js';
+import { ELEMENTS_AT_ONCE_MIN, PAGE_ROWS_MAX, SCAN_ROWS, UNSETTLED_ELEMENTS_MAX } from './limits.js';
 import type { Watermarks } from './watermarks.js';
 
 /** Elements by name. */
@@ -93,6 +93,20 @@ export class Elements {
       });
     }
     return elements;
+  }
+
+  /**
+   * As `read`, for who may not take long: it gives fewer if it has passed many deleted ones. `next`: the name at which to go on. Undefined: there
+   * are no more.
+   */
+  async page(owner: Address, from: string, most: number): Promise<{ elements: Element[]; next: string | undefined }> {
+    const elements: Element[] = [];
+    await this.#parts.restored(owner.partition);
+    const nowMs = this.#parts.clock.nowMs();
+    const take = (name: string, record: Buffer): boolean =>
+      elements.push({ name, object: withoutExpired(record, nowMs) }) < most;
+    const rest = await this.#walk(owner, { from, most }, nowMs, Buffer.from, take, PAGE_ROWS_MAX);
+    return { elements, next: elements.length < most ? rest?.from : `${elements[most - 1].name}\0` };
   }
 
   /** The key's own row hides the elements whose last write `hidden` has seen: they do not count. */
@@ -208,6 +222,7 @@ export class Elements {
   /**
    * Passes on the elements of a range that live and have not expired by `nowMs`, until `take` returns false. Those in memory are copied by
    * `copy` at once. What this tells of the whole collection is noted. Resolves to the rest of the range, if it has not read all of it.
+   * `rowsMax`: about so many rows are looked at, on the way forward.
    */
   async #walk(
     owner: Address,
@@ -215,6 +230,7 @@ export class Elements {
     nowMs: number,
     copy: (record: Buffer) => Buffer,
     take: (name: string, record: Buffer) => boolean,
+    rowsMax = Number.POSITIVE_INFINITY,
   ): Promise<ElementRange | undefined> {
     const { from = '', to, isBack = false, isShown = false, most } = range;
     const { bringIn, collections, store } = this.#parts;
@@ -242,7 +258,7 @@ export class Elements {
     let isRead = false;
     try {
       let size = Math.min(SCAN_ROWS, Math.max(ELEMENTS_AT_ONCE_MIN, most));
-      while (!isRead) {
+      for (let looked = 0; !isRead; ) {
         const found = await rows.take(size);
         for (const { key, value } of found) {
           const isMark = value.length === MARK_BYTES;
@@ -265,6 +281,9 @@ export class Elements {
           if (isWanted && !take(name, record)) return undefined;
         }
         isRead = found.length < size;
+        looked += size;
+        if (!isRead && looked >= rowsMax)
+          return { ...range, from: `${elementName(storedAddress(found[size - 1].key))}\0` };
         size = Math.min(SCAN_ROWS, 2 * size);
       }
     } finally {

@@ -24,6 +24,8 @@ export const UNSETTLED_A_PART = 1_024;
 export const ELEMENTS_AT_ONCE_MIN = 16;
 /** Of a range that has more elements which the store lacks, so many are looked at in one turn. */
 export const UNSETTLED_ELEMENTS_MAX = 4_096;
+/** A page of elements ends after so many rows, also if all were deleted. */
+export const PAGE_ROWS_MAX = 2_048;
 /** So many rows that are written together are a lot, if their collection has so many. */
 export const LOT_ROWS_MIN = 64;
 export const LOT_COLLECTION_MIN = 8_192;

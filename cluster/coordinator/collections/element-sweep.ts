@@ -7,8 +7,6 @@ import { BackgroundLoop } from '../../background/loop.js';
 import type { Failure } from '../../failure.js';
 import type { KeyspaceRow } from '../../keyspaces/keyspaces.js';
 import { isLiveRecord } from '../../memory/record.js';
-import { StoreError } from '../../ports/store.js';
-import type { Element } from '../../replica/elements.js';
 import type { Address } from '../../ring/address.js';
 import { decodeObject, type ObjectBytes } from '../../version/codec.js';
 import { decodeSeen } from '../../version/collection.js';
@@ -24,6 +22,7 @@ import { madeRow, type RowPut } from '../copies/row-put.js';
 import { spread } from '../copies/spread.js';
 import { AskedCommands } from '../leading/asked.js';
 import { tidiedValue } from '../transaction/one-value.js';
+import { storeFailure } from './agreed.js';
 import { DELETED, hiddenBy } from './element-rows.js';
 import {
   AHEAD_MS_MAX,
@@ -150,14 +149,23 @@ export class ElementSweep extends BackgroundLoop {
 
   /** To delete rows is part of what a client has asked for, and frees memory. So only the search for them waits for the governor. */
   async #sweep(owner: Address): Promise<void> {
-    const { space } = this.#node.replica;
+    const { keyLines, replica, world } = this.#node;
+    const { space } = replica;
+    let pauseMs = SWEEP_PAUSE_MS;
     for (let step: Step | undefined = FIRST_STEP; step !== undefined; ) {
-      const isUrgent = step.hasDeleted || space.bytes > space.bytesMax * SHORT_SHARE;
-      if (isUrgent) await this.pause.sleep(SWEEP_PAUSE_MS);
+      const isShort = space.bytes > space.bytesMax * SHORT_SHARE;
+      if (isShort || step.hasDeleted) await this.pause.sleep(isShort ? SWEEP_PAUSE_MS : pauseMs);
       else if (!(await this.#governor.admit('flushing', ROWS_AT_ONCE))) return;
       if (this.pause.isStopped) return;
       const from: string = step.from;
-      step = await this.#inTurn(owner, () => this.#deleteSome(owner, from));
+      step = await this.#inTurn(owner, async () => {
+        const beganUs = world.clock.monotonicUs();
+        const next = await this.#deleteSome(owner, from);
+        // Commands on a new value of the key get at least half of the time.
+        const tookMs = keyLines.isAwaited(owner.name) ? (world.clock.monotonicUs() - beganUs) / 1000 : 0;
+        pauseMs = Math.max(SWEEP_PAUSE_MS, tookMs);
+        return next;
+      });
     }
   }
 
@@ -198,13 +206,9 @@ export class ElementSweep extends BackgroundLoop {
     const hidden = hiddenBy(head, node.world.clock.nowMs()) ?? NOTHING;
     const isOver = this.#overBy(owner, head, hidden, from === '');
     if (isOver === undefined) return undefined;
-    let some: readonly Element[];
-    try {
-      some = await node.replica.elements.read(owner, { from, most: ROWS_AT_ONCE });
-    } catch (error) {
-      if (!(error instanceof StoreError)) throw error;
-      return this.#giveUp(owner);
-    }
+    // Commands wait for this turn, and an earlier sweep may have left a million tombstones here.
+    const page = await node.replica.elements.page(owner, from, ROWS_AT_ONCE).catch(storeFailure);
+    if ('code' in page) return this.#giveUp(owner);
     const { hybridClock } = node;
     let counter = hybridClock.next();
     const mint = (seen: number): number => {
@@ -214,13 +218,13 @@ export class ElementSweep extends BackgroundLoop {
       return counter;
     };
     const rows: RowPut[] = [];
-    for (const { name, object } of some) {
+    for (const { name, object } of page.elements) {
       const left = without(isOver, object, mint);
       if (left !== undefined) rows.push(madeRow(owner.element(name), left));
     }
     const failure = await new Promise((resolve) => spread(node, rows, { merges: true }, resolve));
     if (failure !== undefined) return this.#giveUp(owner);
-    return some.length < ROWS_AT_ONCE ? undefined : { from: `${some.at(-1)?.name}\0`, hasDeleted: rows.length > 0 };
+    return page.next === undefined ? undefined : { from: page.next, hasDeleted: rows.length > 0 };
   }
 
   /** The next sweep goes through all rows again. */

@@ -33,6 +33,11 @@ export class KeyLines {
     return this.#order.isFree(key);
   }
 
+  /** Whether changes wait behind the one that has the key. */
+  isAwaited(key: string): boolean {
+    return this.#order.isAwaited(key);
+  }
+
   /** Others have written keys, and this node may lack that. `untilUs`: by then all has arrived that was asked for before (monotonic). */
   mayLack(untilUs: number): void {
     this.#lacksUntilUs = untilUs;

@@ -1,7 +1,8 @@
 import test from 'ava';
 import { RETRY_MAX_MS } from '../../../cluster/journal/limits.js';
 import { StoreError } from '../../../cluster/ports/store.js';
-import { LOT_COLLECTION_MIN, LOT_ROWS_MIN } from '../../../cluster/replica/limits.js';
+import type { Elements } from '../../../cluster/replica/elements.js';
+import { LOT_COLLECTION_MIN, LOT_ROWS_MIN, PAGE_ROWS_MAX } from '../../../cluster/replica/limits.js';
 import { BUFFER, FSYNC, LOG, STORED } from '../../../cluster/replica/replica.js';
 import { mergeTogether } from '../../../cluster/replica/when-known.js';
 import { addressAt } from '../address-at.js';
@@ -178,4 +179,23 @@ test('few elements, changed ones, those of a transaction and those of a cache ar
     ['few', 'changed', 'whole', 'cached'].map((prefix) => inMemory(opened, names(prefix))),
     [LOT_ROWS_MIN - 1, ROWS, ROWS, ROWS],
   );
+});
+
+test('a page of elements ends where very many were deleted, and the next ones go on from there', async (t) => {
+  const opened = await withLongCollection();
+  const { replica, world } = opened;
+  await write(opened, names('gone', 3 * PAGE_ROWS_MAX), 2);
+  await write(opened, names('last', 10), 3, 'v');
+  await world.timers.until(replica.flush());
+  const counts: number[] = [];
+  for (let from: string | undefined = 'first~'; from !== undefined; ) {
+    const page: Awaited<ReturnType<Elements['page']>> = await world.timers.until(
+      replica.elements.page(OWNER, from, ROWS),
+    );
+    counts.push(page.elements.length);
+    from = page.next;
+  }
+  t.deepEqual(counts, [0, 0, 0, 10]);
+  const { elements, next } = await world.timers.until(replica.elements.page(OWNER, 'last', 4));
+  t.deepEqual([elements.length, next], [4, 'last3\0']);
 });
