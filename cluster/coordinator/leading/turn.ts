@@ -388,9 +388,15 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
 
   #countElements(): void {
     const read = this.#read && Buffer.from(this.#read);
+    const limit = this.node.world.timers.after(OPENING_MS, () => this.isOpening());
     this.node.replica.elements.summary(this.address).then(
-      () => this.read(undefined, read),
+      () => {
+        limit.stop();
+        this.hasOpened();
+        this.read(undefined, read);
+      },
       (error: unknown) => {
+        limit.stop();
         if (!(error instanceof StoreError)) throw error;
         this.fail({ code: 'StoreFailed', reason: error.message });
       },
@@ -416,11 +422,11 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
     }
   }
 
-  /** A large collection takes long to open. Nothing has run. */
+  /** A large collection takes long to open, or to count. Nothing has run. */
   isOpening(): void {
     this.#turns.takesLong(this.address);
     // What was written may have taken effect.
-    if (this.#unread === undefined && this.asked[0] instanceof AskedCommands) this.haveAskedAgain();
+    if (this.#unread === undefined) this.haveAskedAgain();
   }
 
   hasOpened(): void {
