@@ -609,6 +609,11 @@ export class ClusterNode {
     await syncStore(this.#store, this.#world.clock.nowMs());
   }
 
+  /** What records take in memory, and about the most that open collections have taken since the last call. */
+  takeHeldBytes(): number {
+    return this.replica.stats().bytes + this.#coordination.turns.takeOpenBytes();
+  }
+
   /** Stops, after everything that was acknowledged is in the store. The store itself stays open. */
   async close(): Promise<void> {
     // First: who has forwarded something here is to find this node gone and run it elsewhere, not to hear that it failed.

@@ -13,7 +13,7 @@ const GONE_SHARE_MIN = 0.5;
 /** What is held counts as falling while it loses this share between two looks. */
 const FALLING_SHARE = 0.05;
 
-/** `heldBytes`: what the records in memory take. Calls `collect` once when that has fallen far, and falls no further. */
+/** `heldBytes`: what records and open collections take. Calls `collect` once when that has fallen far, and falls no further. */
 export function giveBackMemory(
   timers: Pick<Timers, 'every'>,
   heldBytes: () => number,

@@ -114,7 +114,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   const shown = page === undefined ? {} : { consolePort: config.consolePort };
   log.info({ ...chosen, ...secure, ...shown, node: node.membership.self.id }, 'ready to accept connections');
   const follower = new FollowerProcess(server, (socket) => access.trust(listener.adopt(socket).login));
-  const givingBack = giveBackMemory(timers, () => node.replica.stats().bytes);
+  const givingBack = giveBackMemory(timers, () => node.takeHeldBytes());
   let stopping: Promise<void> | undefined;
   const stop = async (): Promise<void> => {
     log.info({}, 'stopping');

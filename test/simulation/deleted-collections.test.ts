@@ -1,5 +1,7 @@
 /** Staged: a deleted collection stays deleted, however many have written it. A pop takes one element, whoever dies. */
 import test from 'ava';
+import { OPEN_ELEMENT_BYTES } from '../../cluster/coordinator/collections/limits.js';
+import { PAGE_ROWS_MAX } from '../../cluster/replica/limits.js';
 import { BUSY_MS } from './busy.js';
 import { Story } from './story.js';
 
@@ -63,3 +65,69 @@ for (const [size, count] of [
     t.is(await story.run(asking, 'lpop', key), 'job1');
   });
 }
+
+test.serial('the sweep holds a key only for a moment where an earlier one has left many tombstones', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin(undefined, 3);
+  const [key, lead, second] = story.key();
+  const members = (start: string, length: number): string[] => Array.from({ length }, (_, at) => start + at);
+  await story.run(lead, 'sadd', key, ...members('a', 5 * PAGE_ROWS_MAX));
+  await story.run(lead, 'del', key);
+  await story.pass(LONG_MS);
+  await story.run(lead, 'sadd', key, '0', ...members('b', 600));
+  const store = lead.life?.store;
+  if (store === undefined) return t.fail('the lead does not run');
+  const scan = store.scan.bind(store);
+  let rowsMax = 0;
+  store.scan = (...asked) => {
+    const { next, close } = scan(...asked);
+    let rows = 0;
+    const counted: typeof next = async (count) => {
+      const some = await next(count);
+      rows += some.length;
+      rowsMax = Math.max(rowsMax, rows);
+      return some;
+    };
+    return { next: counted, close };
+  };
+  await story.pass(2 * LONG_MS);
+  t.is(rowsMax, PAGE_ROWS_MAX);
+  t.is(await story.run(second, 'scard', key), ':601');
+});
+
+test.serial('an open collection counts as memory that its lead holds, until it is deleted', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin(undefined, 3);
+  const [key, lead] = story.key();
+  const openBytes = (): number => (lead.node?.takeHeldBytes() ?? 0) - (lead.node?.replica.stats().bytes ?? 0);
+  await story.run(lead, 'sadd', key, ...Array.from({ length: 1_000 }, (_, at) => `member${at}`));
+  await story.run(lead, 'srandmember', key);
+  t.is(openBytes(), 1_000 * OPEN_ELEMENT_BYTES);
+  await story.run(lead, 'del', key);
+  await story.pass(LONG_MS);
+  t.deepEqual([openBytes(), openBytes()], [1_000 * OPEN_ELEMENT_BYTES, 0]);
+});
+
+test.serial('a deletion that waits until its lead has counted the rows lets no other request fail', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin(undefined, 3);
+  const [key, lead, second, third] = story.key();
+  await story.run(lead, 'sadd', key, ...Array.from({ length: 1_000 }, (_, at) => `member${at}`));
+  await story.pass(GONE_MS);
+  const { elements } = lead.node?.replica ?? {};
+  if (elements === undefined) return t.fail('the lead does not run');
+  const { knownSummary, summary } = elements;
+  let goOn = (): void => undefined;
+  const counted = new Promise<void>((resolve) => (goOn = resolve));
+  elements.knownSummary = () => undefined;
+  elements.summary = (owner) => counted.then(() => summary.call(elements, owner));
+  const deleted = story.command(second, 'del', key);
+  await story.pass(100);
+  const added = story.command(third, 'sadd', key, 'new');
+  await story.pass(LONG_MS);
+  t.deepEqual([deleted.answer, added.answer], [undefined, undefined]);
+  elements.knownSummary = knownSummary;
+  goOn();
+  await story.until('the answers', () => deleted.answer !== undefined && added.answer !== undefined);
+  t.deepEqual([deleted.answer, added.answer], [':1', ':1']);
+});

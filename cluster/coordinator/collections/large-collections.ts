@@ -265,6 +265,10 @@ export class LargeCollections {
     return true;
   }
 
+  takeOpenBytes(): number {
+    return this.#open.takeMostBytes();
+  }
+
   tidy(): void {
     this.#open.tidy();
     this.kept.note();

@@ -92,6 +92,7 @@ export class OpenCollections {
   /** By the name of the address. Those that were used last come last. */
   readonly #open = new Map<string, OpenCollection>();
   #elements = 0;
+  #mostElements = 0;
   readonly #counted: (open: OpenCollection) => void;
 
   /** `counted` hears of each that was added or has changed. */
@@ -103,6 +104,13 @@ export class OpenCollections {
   /** How many elements are open. */
   get elements(): number {
     return this.#elements;
+  }
+
+  /** About the most memory that they have taken since the last call. One that a transaction has is not open for that moment. */
+  takeMostBytes(): number {
+    const most = this.#mostElements;
+    this.#mostElements = this.#elements;
+    return most * OPEN_ELEMENT_BYTES;
   }
 
   get({ name }: Address): OpenCollection | undefined {
@@ -168,6 +176,7 @@ export class OpenCollections {
     const count =
       runs?.size ?? (summary === UNLIKE_ANY ? this.#node.replica.elements.knownSummary(address) : summary)?.count ?? 0;
     this.#elements += count - open.count;
+    this.#mostElements = Math.max(this.#mostElements, this.#elements);
     open.count = count;
     this.limit(open);
     this.#counted(open);

@@ -89,6 +89,9 @@ export interface RunsTurns {
   /** Others may have written to the collection what this node lacks. It is compared with theirs before it is used again. */
   mayLack(address: Address): void;
 
+  /** About the most memory that open collections have taken since the last call. */
+  takeOpenBytes(): number;
+
   /** Closes collections that are no more, or that nobody uses. */
   tidy(): void;
 

@@ -122,6 +122,10 @@ export class Turns implements RunsTurns {
     this.#large?.close(address);
   }
 
+  takeOpenBytes(): number {
+    return this.#large?.takeOpenBytes() ?? 0;
+  }
+
   tidy(): void {
     this.#large?.tidy();
   }
