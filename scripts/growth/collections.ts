@@ -24,11 +24,11 @@ const FILL_CONNECTIONS = 4;
 const FILL_IN_FLIGHT = 16;
 const ADDED_AT_ONCE = 100;
 const MS_A_SECOND = 1000;
-const KEY = 'growing';
 /** Fewer elements can't be told from what a process takes by chance. */
 const WEIGHED_MIN = 50_000;
 
 interface Kind {
+  /** Also its key. It is not deleted: the next one would be measured beside its sweep. */
   readonly type: KindName;
   readonly name: string;
   /** How many elements one request adds, and that request. */
@@ -44,19 +44,19 @@ const KINDS: readonly Kind[] = [
     type: 'zset',
     name: 'sorted set',
     atOnce: ADDED_AT_ONCE,
-    add: (from, to) => requestOf('ZADD', KEY, ...words(from, to, (at) => [`${at}`, `member:${at}`])),
+    add: (from, to) => requestOf('ZADD', 'zset', ...words(from, to, (at) => [`${at}`, `member:${at}`])),
   },
   {
     type: 'list',
     name: 'list',
     atOnce: ADDED_AT_ONCE,
-    add: (from, to) => requestOf('RPUSH', KEY, ...words(from, to, (at) => [`element:${at}`])),
+    add: (from, to) => requestOf('RPUSH', 'list', ...words(from, to, (at) => [`element:${at}`])),
   },
   {
     type: 'stream',
     name: 'stream, MAXLEN ~ 1000',
     atOnce: 1,
-    add: (from) => requestOf('XADD', KEY, 'MAXLEN', '~', '1000', '*', 'field', `value:${from}`),
+    add: (from) => requestOf('XADD', 'stream', 'MAXLEN', '~', '1000', '*', 'field', `value:${from}`),
   },
 ];
 
@@ -67,7 +67,7 @@ export interface GrownCollection {
   /** Additions a second, by the name of who took them. */
   readonly cluster: number;
   readonly redis: number;
-  /** Bytes for each element: of the node that takes most, and of `redis-server`. */
+  /** Resident bytes for each element of the second half: of the node that takes most, and of `redis-server`. */
   readonly clusterBytes: number;
   readonly redisBytes: number;
 }
@@ -107,15 +107,20 @@ export async function measureCollections(
   };
   const grown: GrownCollection[] = [];
   for (const kind of KINDS.filter(({ type }) => kinds.includes(type))) {
-    const before = await bytes();
     let from = 0;
     const sizes = [ADDED_AT_ONCE, Math.round(most / ADDED_AT_ONCE), most].filter((size) => size >= ADDED_AT_ONCE);
     for (const elements of new Set(sizes)) {
       progress(`${kind.name}: ${elements.toLocaleString('en-US')} elements`);
-      for (const { port } of [redis, first]) await fill(port, kind, from, elements);
-      // Its order by score counts too.
-      if (kind.type === 'zset') await ask(first.port, 'ZRANGE', KEY, '0', '0');
-      const [ofRedis = 0, ...ofNodes] = (await bytes()).map((now, at) => (now - (before[at] ?? 0)) / elements);
+      const filled = async (begin: number, end: number): Promise<readonly number[]> => {
+        for (const { port } of [redis, first]) await fill(port, kind, begin, end);
+        // Its order by score counts too.
+        if (kind.type === 'zset') await ask(first.port, 'ZRANGE', 'zset', '0', '0');
+        return bytes();
+      };
+      // The second half is weighed. With the first one a process grows as under any load.
+      const half = Math.max(from, Math.floor(elements / 2));
+      const [before, after] = [await filled(from, half), await filled(half, elements)];
+      const [ofRedis = 0, ...ofNodes] = after.map((now, at) => (now - (before[at] ?? 0)) / (elements - half));
       // What is added to measure counts as there afterwards.
       const rates: number[] = [];
       // Collecting garbage has also dropped compiled code.
@@ -132,7 +137,6 @@ export async function measureCollections(
       });
       from = elements;
     }
-    for (const { port } of [redis, first]) await send(port, 1, 1, [requestOf('DEL', KEY)].values());
   }
   stop();
   return grown;

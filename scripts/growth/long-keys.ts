@@ -4,8 +4,9 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeClient } from '../../server/dump-files/node-client.js';
 import type { Progress } from '../bench/contest.js';
+import { leadLast } from '../bench/lead-last.js';
 import { textTable } from '../bench/text-table.js';
-import { ask, infoField } from '../processes/ask.js';
+import { infoField } from '../processes/ask.js';
 import { cpuTimeUs } from '../processes/cpu-time.js';
 import { localNodes, startAll } from '../processes/local-nodes.js';
 import type { NodeProcess } from '../processes/node-process.js';
@@ -35,6 +36,8 @@ const US_A_MS = 1000;
 /** Nodes count as idle when they take less than a fifth of a processor each for so long. They get five minutes to become so. */
 const IDLE_MS = 100;
 const IDLE_SHARE = 0.2;
+/** So often in a row: a sweep begins a moment after its key was deleted. */
+const IDLE_LOOKS_MIN = 4;
 const IDLE_LOOKS_MAX = 3_000;
 
 export interface LongKeyCost {
@@ -143,7 +146,8 @@ async function measureRow(
   const dead = row.after === 'death' ? await killLead(nodes) : undefined;
   const living = nodes.filter((node) => node !== dead);
   const client = await clientOf(living[0].port);
-  const memoryBack = row.frees === true ? await watchMemory(living[0].port) : undefined;
+  const memoryBack =
+    row.frees === true ? await watchMemory((await leadLast(living[0].port, KEY)).at(-1) ?? 0) : undefined;
   const endBystanders = await beginBystanders(living.map(({ port }) => port));
   const beforeMs = cpuMsOf(living);
   const { ms: firstMs, fault } = await (row.exports === true ? timedExport(living[0], folder) : timed(client, words));
@@ -203,10 +207,10 @@ function cpuMsOf(nodes: readonly NodeProcess[]): number | undefined {
 
 /** Waits until the nodes have done what the row before has left to them. */
 async function becomeIdle(nodes: readonly NodeProcess[]): Promise<void> {
-  for (let looks = 0; looks < IDLE_LOOKS_MAX; looks++) {
+  for (let looks = 0, idle = 0; looks < IDLE_LOOKS_MAX && idle < IDLE_LOOKS_MIN; looks++) {
     const beforeMs = cpuMsOf(nodes) ?? 0;
     await pause(IDLE_MS);
-    if ((cpuMsOf(nodes) ?? 0) - beforeMs < IDLE_SHARE * IDLE_MS * nodes.length) return;
+    idle = (cpuMsOf(nodes) ?? 0) - beforeMs < IDLE_SHARE * IDLE_MS * nodes.length ? idle + 1 : 0;
   }
 }
 
@@ -217,10 +221,7 @@ async function restart(nodes: readonly NodeProcess[]): Promise<void> {
 
 /** Kills the node that leads the key, and waits until the others have noticed. */
 async function killLead(nodes: readonly NodeProcess[]): Promise<NodeProcess> {
-  const [{ port }] = nodes;
-  const slot = Number(await ask(port, 'CLUSTER', 'KEYSLOT', KEY));
-  const ranges = (await ask(port, 'CLUSTER', 'SLOTS')) as [number, number, [string, number]][];
-  const leadPort = ranges.find(([first, last]) => first <= slot && slot <= last)?.[2][1];
+  const leadPort = (await leadLast(nodes[0].port, KEY)).at(-1);
   const lead = nodes.find((node) => node.port === leadPort);
   if (lead === undefined) throw new Error('no node leads the key');
   await lead.kill();

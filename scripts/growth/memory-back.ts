@@ -4,13 +4,15 @@ import { pause } from '../processes/wait.js';
 
 const LOOK_MS = 500;
 const WAIT_MS_MAX = 60_000;
-/** With keys that take less than this, nothing more is waited for. */
-const EMPTY_BYTES = 1024 * 1024;
 const MIB = 1024 * 1024;
+/** With keys that take less than the first, in a process that has allocated less than the second, nothing more is waited for. */
+const EMPTY_BYTES = MIB;
+const IDLE_BYTES = 80 * MIB;
 const MS_A_SECOND = 1000;
 
-/** `used_memory_dataset` and the resident size, in bytes. */
+/** `used_memory_dataset`, `used_memory` and the resident size, in bytes. */
 interface Memory {
+  readonly keys: number;
   readonly used: number;
   readonly resident: number;
 }
@@ -29,7 +31,8 @@ export async function watchMemory(port: number): Promise<() => Promise<MemoryBac
     for (;;) {
       const after = await memoryOf(port);
       const afterMs = performance.now() - beganMs;
-      if (after.used < EMPTY_BYTES || afterMs >= WAIT_MS_MAX) return { before, after, afterMs };
+      const isBack = after.keys < EMPTY_BYTES && after.used < IDLE_BYTES;
+      if (isBack || afterMs >= WAIT_MS_MAX) return { before, after, afterMs };
       await pause(LOOK_MS);
     }
   };
@@ -37,10 +40,14 @@ export async function watchMemory(port: number): Promise<() => Promise<MemoryBac
 
 export function memoryBackText({ before, after, afterMs }: MemoryBack): string {
   const fall = (of: keyof Memory): string => `${(before[of] / MIB).toFixed(1)} to ${(after[of] / MIB).toFixed(1)} MiB`;
-  return `in ${Math.round(afterMs / MS_A_SECOND)} s a node's keys went from ${fall('used')}, its resident size from ${fall('resident')}`;
+  return `in ${Math.round(afterMs / MS_A_SECOND)} s used_memory of its lead went from ${fall('used')}, its resident size from ${fall('resident')}`;
 }
 
 async function memoryOf(port: number): Promise<Memory> {
   const field = async (name: string): Promise<number> => Number(await infoField(port, 'memory', name));
-  return { used: await field('used_memory_dataset'), resident: await field('used_memory_rss') };
+  return {
+    keys: await field('used_memory_dataset'),
+    used: await field('used_memory'),
+    resident: await field('used_memory_rss'),
+  };
 }
