@@ -122,6 +122,16 @@ export class Lots {
     return true;
   }
 
+  /** These rows were loaded for one look. If they are as many as a lot, they leave memory again. */
+  letGo(addresses: readonly Address[]): void {
+    const { cache, space } = this.#parts;
+    if (addresses.length < LOT_ROWS_MIN || space.bytesMax !== Number.POSITIVE_INFINITY) return;
+    for (const address of addresses) {
+      const entry = cache.glimpse(address);
+      if (entry?.isEvictable() === true) cache.remove(entry);
+    }
+  }
+
   /**
    * Finds what the store has of a lot by one scan. `use` is called later, and has to write the lot within that call. It gets undefined if
    * each row has to be loaded after all. False: that is so from the beginning, and `use` is not called.

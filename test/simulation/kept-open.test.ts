@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
 import { Elements } from '../../cluster/replica/elements.js';
+import { LOT_COLLECTION_MIN } from '../../cluster/replica/limits.js';
 import { Address } from '../../cluster/ring/address.js';
 import { STORAGE_KIND } from '../../cluster/storage/layout.js';
 import { BUSY_MS } from './busy.js';
@@ -124,6 +125,29 @@ test.serial('when leads die one after the other, each next one has the sorted se
   await board.change(third, 30);
   await story.pass(GONE_MS);
   t.true(atThird() >= board.scores.size / 2, 'the third is next now');
+});
+
+test.serial('members that come in lots take no room in the cache of the next lead, which has them open', async (t) => {
+  t.timeout(BUSY_MS);
+  const board = await Board.begin();
+  const { story, key, lead, second, scores } = board;
+  const add = async (start: string, count: number): Promise<void> => {
+    for (let at = 0; at < count; at += 256) {
+      const names = Array.from({ length: 256 }, (_, more) => `${start}${at + more}`);
+      for (const name of names) scores.set(name, 7);
+      await story.run(lead, 'zadd', key, ...names.flatMap((name) => ['7', name]));
+    }
+    await story.pass(GONE_MS);
+  };
+  await add('first', LOT_COLLECTION_MIN);
+  const entries = (): number => second.node?.replica.stats().entries ?? 0;
+  const [before, atSecond] = [entries(), rowsRead(second)];
+  await add('more', 1_024);
+  t.true(entries() - before < 64, `${entries() - before} more`);
+  lead.crash('process');
+  await story.pass(GONE_MS);
+  t.is(await board.shown(second), board.inOrder);
+  t.is(atSecond(), 0);
 });
 
 test.serial('the next lead opens a sorted set that has taken the place of the one it had', async (t) => {

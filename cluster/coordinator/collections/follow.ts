@@ -31,9 +31,11 @@ export async function follow(
   for (let steps = changed.size / GIVEN_AT_ONCE + AGREE_TRIES_MAX; changed.size > 0; steps--) {
     const names = firstOf(changed, GIVEN_AT_ONCE);
     const rows = names.map((name) => address.element(name));
+    const unknown = rows.filter((row) => replica.peek(row) === undefined);
     if ((await knownRows(node, rows)) !== undefined) return false;
     if (steps <= 0 || !mayChange()) return 'later';
     if (!takeOver(node, open, names, nowMs)) return false;
+    replica.lots.letGo(unknown);
     if (names.length === GIVEN_AT_ONCE) await new Promise<void>((resolve) => world.timers.endOfTurn(resolve));
   }
   if (!mayChange()) return 'later';
