@@ -12,12 +12,14 @@ import { localNodes, startAll } from '../processes/local-nodes.js';
 import { NodeProcess } from '../processes/node-process.js';
 import { freePorts } from '../processes/ports.js';
 import { RedisServer } from '../processes/redis-server.js';
-import { waitUntil } from '../processes/wait.js';
+import { pause, waitUntil } from '../processes/wait.js';
 import { collectGarbage, recorderFlags } from '../profile/recording.js';
 import type { KindName } from './long-key-rows.js';
+import { becomeIdle } from './settling.js';
 import type { Wishes } from './wishes.js';
 
 const READY_MS = 60_000;
+const OPENED_AHEAD_MS = 1_000;
 const NODES = 3;
 const CONNECTIONS = 50;
 const FILL_CONNECTIONS = 4;
@@ -115,6 +117,9 @@ export async function measureCollections(
         for (const { port } of [redis, first]) await fill(port, kind, begin, end);
         // Its order by score counts too.
         if (kind.type === 'zset') await ask(first.port, 'ZRANGE', 'zset', '0', '0');
+        // The next lead opens it half a second after it has stopped growing.
+        await pause(OPENED_AHEAD_MS);
+        await becomeIdle(nodes);
         return bytes();
       };
       // The second half is weighed. With the first one a process grows as under any load.

@@ -7,13 +7,12 @@ import type { Progress } from '../bench/contest.js';
 import { leadLast } from '../bench/lead-last.js';
 import { textTable } from '../bench/text-table.js';
 import { infoField } from '../processes/ask.js';
-import { cpuTimeUs } from '../processes/cpu-time.js';
 import { localNodes, startAll } from '../processes/local-nodes.js';
 import type { NodeProcess } from '../processes/node-process.js';
 import { NODE_PROGRAM } from '../processes/node-start.js';
 import { freePorts } from '../processes/ports.js';
 import { RedisServer } from '../processes/redis-server.js';
-import { pause, waitUntil } from '../processes/wait.js';
+import { waitUntil } from '../processes/wait.js';
 import { beginBystanders, clientOf, type Waits } from './bystanders.js';
 import {
   KEY,
@@ -27,18 +26,14 @@ import {
   type Words,
 } from './long-key-rows.js';
 import { type MemoryBack, memoryBackText, watchMemory } from './memory-back.js';
+import { becomeIdle, cpuMsOf } from './settling.js';
 import type { Wishes } from './wishes.js';
 
 const READY_MS = 300_000;
 const FILL_ELEMENTS_UNDER_WAY = 4_000;
 const REPEATS = 21;
-const US_A_MS = 1000;
-/** Nodes count as idle when they take less than a fifth of a processor each for so long. They get five minutes to become so. */
-const IDLE_MS = 100;
-const IDLE_SHARE = 0.2;
-/** So often in a row: a sweep begins a moment after its key was deleted. */
-const IDLE_LOOKS_MIN = 4;
-const IDLE_LOOKS_MAX = 3_000;
+/** A command that turns out to be slow is not waited for twenty times. */
+const REPEATS_MS_MAX = 1_000;
 
 export interface LongKeyCost {
   readonly title: string;
@@ -182,8 +177,7 @@ function timedExport({ port }: NodeProcess, folder: string): Promise<Timed> {
 async function medianMs(client: NodeClient, { repeats }: LongKeyRow, words: Words): Promise<number | undefined> {
   if (repeats !== true) return undefined;
   const timesMs: number[] = [];
-  // A command that turns out to be slow is not waited for twenty times.
-  const untilMs = performance.now() + 10 * IDLE_MS;
+  const untilMs = performance.now() + REPEATS_MS_MAX;
   do timesMs.push((await timed(client, words)).ms);
   while (timesMs.length < REPEATS && performance.now() < untilMs);
   return timesMs.sort((a, b) => a - b)[Math.floor(timesMs.length / 2)];
@@ -198,20 +192,6 @@ async function tidy(client: NodeClient, row: LongKeyRow): Promise<void> {
 /** A row does not write over what the row before has left to be swept, which takes longer. */
 function withOwnTarget({ name }: LongKeyRow, words: Words): Words {
   return words.map((word) => (word === TARGET ? `${TARGET}:${name}` : word));
-}
-
-function cpuMsOf(nodes: readonly NodeProcess[]): number | undefined {
-  const us = cpuTimeUs(nodes.flatMap(({ pid }) => pid ?? []));
-  return us === undefined ? undefined : us / US_A_MS;
-}
-
-/** Waits until the nodes have done what the row before has left to them. */
-async function becomeIdle(nodes: readonly NodeProcess[]): Promise<void> {
-  for (let looks = 0, idle = 0; looks < IDLE_LOOKS_MAX && idle < IDLE_LOOKS_MIN; looks++) {
-    const beforeMs = cpuMsOf(nodes) ?? 0;
-    await pause(IDLE_MS);
-    idle = (cpuMsOf(nodes) ?? 0) - beforeMs < IDLE_SHARE * IDLE_MS * nodes.length ? idle + 1 : 0;
-  }
 }
 
 async function restart(nodes: readonly NodeProcess[]): Promise<void> {
