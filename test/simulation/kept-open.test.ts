@@ -340,6 +340,19 @@ test.serial('a lead that opens a sorted set after a kill comes in at once if ano
   t.is(await story.run(third, 'sadd', story.keyLedBy(lead), 'a'), ':1');
 });
 
+test.serial('after a kill of all nodes no other one begins to read a sorted set in place of its lead', async (t) => {
+  t.timeout(BUSY_MS);
+  const board = await Board.begin();
+  const { story, lead, second } = board;
+  for (const machine of story.machines) machine.crash('process');
+  await start(story, story.machines);
+  await story.until('all nodes see each other', () => story.small.cluster.isWhole());
+  await story.pass(100);
+  const asked = lead.node?.counters.coordinated_modifies ?? 0;
+  t.is(await board.shown(second), board.inOrder);
+  t.is(lead.node?.counters.coordinated_modifies, asked + 1);
+});
+
 test.serial('a node that joins has the sorted sets open when it begins to lead them', async (t) => {
   t.timeout(BUSY_MS);
   const story = await Story.begin([STRICT_ROW], 3, { smallElementsMax: 8, isElastic: true });

@@ -99,6 +99,7 @@ export class Leads implements KnowsLeads {
   #hasStoodStill = false;
   #cameIn: () => void = () => undefined;
   #staysOut: () => boolean = () => false;
+  #isOutSinceStart = false;
   /** This node is out, and comes in by then. */
   #comesIn: Timer | undefined;
   #timer: Timer | undefined;
@@ -125,7 +126,8 @@ export class Leads implements KnowsLeads {
     this.#staysOut = () =>
       isUnready() && [...others.values()].every((peer) => peer.reachable() && this.#standings.isWhole(peer.id));
     this.#comeIn();
-    if (isUnready() && memberCount() > 1) this.stepBack();
+    this.#isOutSinceStart = isUnready() && memberCount() > 1;
+    if (this.#isOutSinceStart) this.stepBack();
     others.onAdded((peer) => {
       peer.onReachableChange((reachable) => {
         if (reachable) this.linked(peer);
@@ -352,6 +354,16 @@ export class Leads implements KnowsLeads {
     });
   }
 
+  /** After a kill of all nodes nobody is readier than this one. Another would begin to read a long key, and then have to hand it back. */
+  #comeInIfOthersLack(): void {
+    const lacks = ({ id }: Peer): boolean => this.#standings.of(id).in > 0 && !this.#standings.isWhole(id);
+    if (![...this.#around.others.values()].some(lacks)) return;
+    this.#isOutSinceStart = false;
+    this.#comesIn?.stop();
+    this.#comesIn = undefined;
+    this.#comeInLater(0);
+  }
+
   /** The nodes to which a link should be on its way. */
   #awaited(): Peer[] {
     return [...this.#around.others.values()].filter((peer) => !peer.reachable() && this.#standings.isIn(peer.id));
@@ -360,6 +372,7 @@ export class Leads implements KnowsLeads {
   #comeIn(): void {
     const { hybridClock, self } = this.#around;
     const { in: last, out } = this.#standings.of(self);
+    this.#isOutSinceStart = false;
     this.#says({ node: self, in: Math.max(hybridClock.next(), last + 1, out + 1) });
     this.#cameIn();
   }
@@ -378,6 +391,7 @@ export class Leads implements KnowsLeads {
       if (news === 'who is in') changed.push(standing.node);
     }
     if (changed.length === 0) return;
+    if (this.#isOutSinceStart) this.#comeInIfOthersLack();
     this.#news++;
     this.#stamp++;
     // It may have come in while its link was on trial. Nobody else tells it that it is out again.
