@@ -128,10 +128,10 @@ test.serial('after a crash a look at a member does not wait for the count, and e
   await story.run(lead, 'sadd', key, ...MEMBERS);
   await killAll(story);
   disks.isHeldUp = true;
-  await startAll(story);
   disks.scans = 0;
+  await startAll(story);
   t.is(await story.run(lead, 'smismember', key, 'm7', 'none'), ':1 :0');
-  t.is(disks.scans, 0);
+  t.is(disks.scans, 1, 'the lead has begun to count at its start');
   const asked = story.command(lead, 'scard', key);
   await story.pass(100);
   t.is(disks.scans, 2, 'the lead and another replica count at the same time');
