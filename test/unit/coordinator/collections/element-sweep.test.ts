@@ -45,7 +45,7 @@ test('a key is free again when its sweep has failed', async (t) => {
   const { scripted, owner, sweep } = await withRemains(0);
   const { keyLines, replica } = scripted.node;
   let ended: Promise<unknown> | undefined;
-  replica.elements.read = () => {
+  replica.elements.page = () => {
     ended = t.throwsAsync(sweep.stop(), { message: 'broken' });
     return Promise.reject(new Error('broken'));
   };
