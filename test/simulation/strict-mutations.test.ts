@@ -13,7 +13,7 @@ import { type StrictFault, simulateStrict } from './strict.js';
 import { STRICT_STORIES } from './strict-stories.js';
 
 /** Each change of the timing moves what a seed shows. */
-const SEEDS_MAX = 200;
+const SEEDS_MAX = 600;
 const WRONG = /^(lost|twice|undone|no order|not linearizable|never written|refused, but there|came back)/;
 
 interface Mutation {
