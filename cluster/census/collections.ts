@@ -198,7 +198,7 @@ export class Collections {
     }
   }
 
-  /** As `hide`, for a head. It also holds for rows that nobody has found yet: those that were written ahead of it would else count as waiting. */
+  /** As `hide`, also before any row is known. Otherwise the rows of a copy would count as still waiting for this head. */
   hideByHead(owner: Address, hidden: VersionVector): void {
     if (!this.#isNoted(owner.partition)) this.#collectionOf(owner.partition, owner);
     this.hide(owner, hidden);

@@ -96,7 +96,7 @@ export class Elements {
   }
 
   /**
-   * As `read`, for who may not take long: it gives fewer if it has passed many deleted ones. `next`: the name at which to go on. Undefined: there
+   * As `read`, but it ends early after many deleted elements. `next`: the name at which to go on. Undefined: there
    * are no more.
    */
   async page(owner: Address, from: string, most: number): Promise<{ elements: Element[]; next: string | undefined }> {

@@ -171,7 +171,7 @@ export class Lots {
   }
 }
 
-/** What the journal has goes on there. An element that lives and changes will probably change again. */
+/** A row that is in the journal has to be written there again. An element that lives and changes will probably change again. */
 function stays(entry: Entry, object: Buffer): boolean {
   return !entry.isEvictable() || (entry.hasRecord && entry.standing !== DEAD && isLiveRecord(object));
 }

@@ -15,7 +15,7 @@ import { MergedRows } from '../storage/fresh-rows.js';
 import { STORAGE_KIND, storageKey } from '../storage/layout.js';
 import { PASSING_BYTES_MAX } from './limits.js';
 
-/** The rows of a database from one key to another, with both. */
+/** The rows of a database from `first` to `last`, both included. */
 export interface RowSpan extends Pick<Address, 'partition' | 'db'> {
   readonly first: string;
   readonly last: string;

@@ -1,5 +1,5 @@
 /**
- * Sorts the elements of a new collection by name, outside V8's heap. RocksDB takes rows in their order in half the time, and a replica finds
+ * Sorts the elements of a new collection by name, outside V8's heap. RocksDB takes sorted rows faster, and a replica finds
  * what it has of a lot by one scan (`replica/lots.ts`).
  */
 import { inParts } from '../../in-parts.js';

@@ -354,7 +354,7 @@ export class Leads implements KnowsLeads {
     });
   }
 
-  /** After a kill of all nodes nobody is readier than this one. Another would begin to read a long key, and then have to hand it back. */
+  /** After a kill of all nodes it does not stay out: a stand-in would begin to read a long key, and hold up its return. */
   #comeInIfOthersLack(): void {
     const lacks = ({ id }: Peer): boolean => this.#standings.of(id).in > 0 && !this.#standings.isWhole(id);
     if (![...this.#around.others.values()].some(lacks)) return;
