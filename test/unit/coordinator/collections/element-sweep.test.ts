@@ -1,6 +1,6 @@
 import test from 'ava';
 import { ElementSweep } from '../../../../cluster/coordinator/collections/element-sweep.js';
-import { SWEEP_PERIOD_MS } from '../../../../cluster/coordinator/collections/limits.js';
+import { SWEEP_PAUSE_MS, SWEEP_PERIOD_MS } from '../../../../cluster/coordinator/collections/limits.js';
 import { BUFFER } from '../../../../cluster/replica/replica.js';
 import type { Address } from '../../../../cluster/ring/address.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';
@@ -10,6 +10,7 @@ import { ScriptedNode } from '../scripted-node.js';
 
 const ACTOR = '0a'.repeat(8) as ActorId;
 const YEAR_US = 365 * 24 * 3_600 * 1_000_000;
+const PAGE_MS = 100;
 const GOVERNOR = { admit: () => Promise.resolve(true) };
 
 /** A node alone, where a string has taken the place of a large collection. */
@@ -63,3 +64,29 @@ test('a sweep ends with its node, also where a transaction has the key and gives
   await scripted.advance(1.5 * SWEEP_PERIOD_MS);
   await t.notThrowsAsync(scripted.world.timers.until(sweep.stop()));
 });
+
+for (const [name, isAwaited, pauseMs] of [
+  ['a sweep that has kept a command waiting pauses for as long as it had the key', true, PAGE_MS],
+  ['a sweep that has kept nobody waiting goes on at once', false, SWEEP_PAUSE_MS],
+] as const) {
+  test(name, async (t) => {
+    const { scripted, owner, sweep } = await withRemains(0);
+    const { keyLines, replica, world } = scripted.node;
+    const { elements } = replica;
+    const page = elements.page.bind(elements);
+    const beganMs: number[] = [];
+    elements.takeEmptied = () => [];
+    elements.page = async (of, from) => {
+      beganMs.push(world.clock.nowMs());
+      if (isAwaited) keyLines.enter(owner.name, { begin: () => keyLines.leave(owner.name) });
+      await new Promise<void>((resolve) => world.timers.after(PAGE_MS, resolve));
+      return page(of, from, 1);
+    };
+    sweep.start();
+    await scripted.advance(1.5 * SWEEP_PERIOD_MS);
+    const betweenMs = beganMs[1] - beganMs[0] - PAGE_MS;
+    // The rest is the time of the store.
+    t.true(betweenMs >= pauseMs && betweenMs < pauseMs + PAGE_MS / 2, `${betweenMs} ms`);
+    await scripted.world.timers.until(sweep.stop());
+  });
+}
