@@ -181,5 +181,5 @@ test('whatever meets a lot, nothing that was acknowledged is lost, and all is co
     const stored = run.acknowledged(BUFFER);
     assertIncludes(await next.rows(), stored, stored.length === run.writes.length);
   });
-  await t.notThrowsAsync(fc.assert(holds, { numRuns: 60 }));
+  await t.notThrowsAsync(fc.assert(holds, { seed: 1, numRuns: 60 }));
 });

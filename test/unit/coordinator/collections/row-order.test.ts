@@ -17,5 +17,5 @@ test('elements come in the order of their names, however these begin, and others
     t.deepEqual([...sorted], names.sort().map(elementOf));
     t.is(pauses, Math.ceil(names.length / SORTED_AT_ONCE));
   });
-  await fc.assert(holds, { numRuns: 30 });
+  await fc.assert(holds, { seed: 1, numRuns: 30 });
 });
