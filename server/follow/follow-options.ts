@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util';
+import { complain } from '../complain.js';
 import {
   CONNECTION_OPTIONS,
   CONNECTION_USAGE,
@@ -6,7 +7,7 @@ import {
   readNodeAddress,
   unknownWord,
 } from '../status/connection-options.js';
-import { addressIn } from '../status/redis-url.js';
+import { REMOTE_SOURCE } from '../status/remote-options.js';
 
 /** What `cartwheel follow` is told. */
 export interface FollowOptions {
@@ -20,13 +21,14 @@ export interface FollowOptions {
 export const FOLLOW_USAGE = `Usage: cartwheel follow redis://[USER:PASSWORD@]HOST:PORT [--replace | --merge] [--port P] [--host H] [--user U] [--pass W] [--tls …]
 Copies a running Redis or Valkey into a running cluster, and takes what is written there until you press Ctrl-C. Of a Redis Cluster name any
 node. Meanwhile clients of this cluster only read. Where it was interrupted it goes on, if you start it again.
-  rediss://  over TLS
   --replace  all keys that are in this cluster go
   --merge    those stay that the source does not have
+${REMOTE_SOURCE.usage}The cluster:
 ${CONNECTION_USAGE}`;
 
 const OPTIONS = {
   ...CONNECTION_OPTIONS,
+  ...REMOTE_SOURCE.options,
   merge: { type: 'boolean', default: false },
   replace: { type: 'boolean', default: false },
 } as const;
@@ -43,7 +45,8 @@ export function readFollowOptions(
     if (values.help) return '';
     if (values.merge && values.replace) return 'only one of --merge and --replace is possible';
     const [url] = positionals;
-    const source = url === undefined ? 'expected the address of a server' : addressIn(url);
+    if (url === undefined) return 'expected the address of a server';
+    const source = REMOTE_SOURCE.read(url, values, environment, (text) => complain('cartwheel follow', text));
     if (typeof source === 'string') return source;
     const address = readNodeAddress(values, environment);
     const mode = values.merge ? 'MERGE' : values.replace ? 'REPLACE' : undefined;

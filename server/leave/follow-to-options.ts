@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util';
+import { complain } from '../complain.js';
 import {
   CONNECTION_OPTIONS,
   CONNECTION_USAGE,
@@ -6,7 +7,7 @@ import {
   readNodeAddress,
   unknownWord,
 } from '../status/connection-options.js';
-import { addressIn } from '../status/redis-url.js';
+import { REMOTE_TARGET } from '../status/remote-options.js';
 import type { Mode } from './copying.js';
 
 export interface FollowToOptions {
@@ -19,13 +20,14 @@ export interface FollowToOptions {
 export const FOLLOW_TO_USAGE = `Usage: cartwheel follow --to redis://[USER:PASSWORD@]HOST:PORT [--replace | --merge] [--port P] [--host H] [--user U] [--pass W] [--tls …]
 Copies a running cluster to a running Redis (from 7.0 on) or Valkey, and then what changes, until you press Ctrl-C. Of a Redis Cluster name any
 node. Nobody else should write there meanwhile.
-  rediss://  over TLS
   --replace  deletes all that the target has first
   --merge    keeps those of its keys that this cluster does not have
+${REMOTE_TARGET.usage}The cluster:
 ${CONNECTION_USAGE}`;
 
 const OPTIONS = {
   ...CONNECTION_OPTIONS,
+  ...REMOTE_TARGET.options,
   to: { type: 'string' },
   merge: { type: 'boolean', default: false },
   replace: { type: 'boolean', default: false },
@@ -42,7 +44,7 @@ export function readFollowToOptions(
     const { values } = parseArgs({ args: [...argv], options: OPTIONS });
     if (values.help) return '';
     if (values.merge && values.replace) return 'only one of --merge and --replace is possible';
-    const to = addressIn(values.to ?? '');
+    const to = REMOTE_TARGET.read(values.to ?? '', values, environment, (text) => complain('cartwheel follow', text));
     if (typeof to === 'string') return `--to: ${to}`;
     const from = readNodeAddress(values, environment);
     const mode = values.merge ? 'merge' : values.replace ? 'replace' : undefined;

@@ -28,7 +28,9 @@ export const CONNECTION_USAGE = `  --port P   the port for clients of the node t
 const PASSWORD_HINT =
   'Give the password in the environment as REDISCLI_AUTH, or by --pass; the user by --user, if it is not default.';
 const ADDRESS_HINT =
-  'Give the password in the address: redis://:password@host:port, or redis://user:password@host:port.';
+  'Give the password in the address: redis://:password@host:port, or redis://user:password@host:port, with % written as %25. ' +
+  'Or set REDIS_SOURCE_PASSWORD (REDIS_TARGET_PASSWORD for follow --to).';
+const REMOTE_TLS_HINT = '(--help lists the options for a CA, a client certificate and the name in the certificate)';
 const NO_LOGIN = /NOAUTH|WRONGPASS|ERR invalid password/;
 const PORT_MAX = 65_535;
 
@@ -72,7 +74,9 @@ export function readNodeAddress(
   if (password === undefined && user !== undefined) return '--user: expected a password, by --pass or REDISCLI_AUTH';
   const credentials = password === undefined ? undefined : { user: user ?? 'default', password };
   const tls = words.tls ? readTlsFiles(words) : undefined;
-  return typeof tls === 'string' ? tls : { host, port, credentials, tls };
+  if (typeof tls === 'string') return tls;
+  // As with redis-cli, the certificate of a node need not name the host.
+  return { host, port, credentials, tls: tls && { ...tls, checkServerIdentity: () => undefined } };
 }
 
 /** The error for the first argument that is no such option, and no word where up to `wordsMax` are allowed. */
@@ -85,13 +89,19 @@ export function unknownWord(
   let words = 0;
   for (const token of tokens) {
     if (token.kind === 'positional' && ++words > wordsMax) {
-      return `unexpected word '${token.value}': options begin with --`;
+      // The word may be a URL with a password, or the rest of one that the shell split at a space.
+      const word = /@|:\/\//.test(token.value) || argv.some(hasSplitPassword) ? '' : ` '${token.value}'`;
+      return `unexpected word${word}: options begin with --`;
     }
     if (token.kind !== 'option' || Object.hasOwn(options, token.name)) continue;
     const nearest = nearestWord(token.name, Object.keys(options));
     return `unknown option '${token.rawName}'${nearest === undefined ? '' : `; did you mean '--${nearest}'?`}`;
   }
   return undefined;
+}
+
+function hasSplitPassword(word: string, index: number, argv: readonly string[]): boolean {
+  return word.includes('://') && argv.slice(index + 1).some((later) => later.includes('@'));
 }
 
 /** What has gone wrong at a server that is not named by these options, but by an address such as `redis://host`. */
@@ -106,5 +116,6 @@ export function messageOf(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error);
   const isAtAddress = error instanceof ErrorAtAddress;
   if (NO_LOGIN.test(message)) return `${message} ${isAtAddress ? ADDRESS_HINT : PASSWORD_HINT}`;
+  if (isAtAddress && /certificate/i.test(message)) return `${message.trim()} ${REMOTE_TLS_HINT}`;
   return !isAtAddress && message.includes("can't be reached") ? `${message} (-p asks at another port)` : message;
 }

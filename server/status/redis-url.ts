@@ -1,22 +1,53 @@
-import { isIP } from 'node:net';
-import type { NodeAddress } from './connection-options.js';
+/** Parses `redis://user:password@host:port`. No error text repeats any part of the URL, because it may hold a password. */
 
-const PORT = 6379;
+const DEFAULT_PORT = 6379;
+const EXPECTED = 'expected an address such as redis://10.0.0.5:6379';
+/** The credentials end at the last `@`. A standard URL parser ends them at the first `/`, `?` or `#` of a password. */
+const PARTS = /^(rediss?):\/\/(?:(.*)@)?([^/?#]*)([^?#]*)(.*)$/is;
+/** Credentials that also read as a host with a path or query, which would then contain the last `@`. */
+const AMBIGUOUS = [/^[^:]*[/?#]/, /(?:^|@)(?:[^:@/?#]+|\[[^\]]*\]):\d+[/?#]/, /\?[\w-]+=/];
 
-/** What `redis://user:password@host:port` names, or a text that says what is wrong. `rediss://`: over TLS. */
-export function addressIn(text: string): NodeAddress | string {
-  const url = URL.canParse(text) ? new URL(text) : undefined;
-  if (url === undefined || !['redis:', 'rediss:'].includes(url.protocol) || url.hostname === '') {
-    return 'expected an address such as redis://10.0.0.5:6379';
+export interface RedisUrl {
+  readonly host: string;
+  readonly port: number;
+  readonly user: string | undefined;
+  readonly password: string | undefined;
+  /** The scheme is `rediss`. */
+  readonly usesTls: boolean;
+  /** The number in the path. */
+  readonly database: number | undefined;
+}
+
+/**
+ * Returns the parts of the URL, or a text that says what is wrong. User and password are percent-decoded if they are
+ * valid percent-encoding, and taken as typed otherwise.
+ */
+export function parseRedisUrl(text: string): RedisUrl | string {
+  const [, scheme, login = '', hostAndPort, path, query] = PARTS.exec(text.trim()) ?? [];
+  if (scheme === undefined) return EXPECTED;
+  if (AMBIGUOUS.some((pattern) => pattern.test(login))) {
+    return 'the address is ambiguous: in a user or password, write / as %2F, ? as %3F and # as %23';
   }
-  const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
-  const password = decodeURIComponent(url.password);
-  const user = decodeURIComponent(url.username) || 'default';
+  const url = URL.canParse(`redis://${hostAndPort}`) ? new URL(`redis://${hostAndPort}`) : undefined;
+  if (url === undefined || url.hostname === '' || url.port === '0') return EXPECTED;
+  if (query !== '') return 'the address must not have a query (?…) or fragment (#…): use the options in --help';
+  if (!/^(?:\/\d*)?$/.test(path)) return 'the address must end after the host and port';
+  const [user, ...password] = login.split(':');
   return {
-    host,
-    port: url.port === '' ? PORT : Number(url.port),
-    credentials: password === '' ? undefined : { user, password },
-    // RFC 6066 allows no address as the name. The certificate is checked against the host all the same.
-    tls: url.protocol === 'rediss:' ? { ...(isIP(host) === 0 && { servername: host }) } : undefined,
+    host: url.hostname.replace(/^\[(.*)\]$/, '$1'),
+    port: url.port === '' ? DEFAULT_PORT : Number(url.port),
+    user: decoded(user) || undefined,
+    password: decoded(password.join(':')) || undefined,
+    usesTls: scheme.toLowerCase() === 'rediss',
+    database: path.length > 1 ? Number(path.slice(1)) : undefined,
   };
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    // Not percent-encoding, so each % is a literal one.
+    return text;
+  }
 }

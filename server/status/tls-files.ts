@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { ConnectionOptions } from 'node:tls';
+import { type ConnectionOptions, createSecureContext } from 'node:tls';
 
 /** The options for TLS on the command line. */
 interface TlsWords {
@@ -11,20 +11,29 @@ interface TlsWords {
 }
 
 /**
- * The settings for a TLS connection, or a text that says what is wrong. As with redis-cli, a certificate need not name
- * the host.
+ * Returns the settings for a TLS connection, or a text that says what is wrong.
+ * @param prefix of the option names in that text, such as `source-`
  */
-export function readTlsFiles({ cacert, cert, key, sni, insecure }: TlsWords): ConnectionOptions | string {
-  if ((cert === undefined) !== (key === undefined)) return '--cert and --key: expected both, or none';
-  const options: ConnectionOptions = { rejectUnauthorized: !insecure, checkServerIdentity: () => undefined };
+export function readTlsFiles({ cacert, cert, key, sni, insecure }: TlsWords, prefix = ''): ConnectionOptions | string {
+  const pair = `--${prefix}cert and --${prefix}key`;
+  if ((cert === undefined) !== (key === undefined)) return `${pair}: expected both, or none`;
+  const options: ConnectionOptions = { rejectUnauthorized: !insecure };
   if (sni !== undefined) options.servername = sni;
   for (const [name, path] of Object.entries({ ca: cacert, cert, key })) {
     if (path === undefined) continue;
+    const option = `--${prefix}${name === 'ca' ? 'cacert' : name}`;
     try {
-      Object.assign(options, { [name]: readFileSync(path) });
+      const content = readFileSync(path);
+      if (!content.includes('-----BEGIN ')) return `${option}: ${path} is not a PEM file`;
+      Object.assign(options, { [name]: content });
     } catch (error) {
-      return `--${name === 'ca' ? 'cacert' : name}: ${error instanceof Error ? error.message : String(error)}`;
+      return `${option}: ${(error as Error).message}`;
     }
+  }
+  try {
+    if (cert !== undefined) createSecureContext(options);
+  } catch (error) {
+    return `${pair}: ${(error as Error).message}`;
   }
   return options;
 }

@@ -4,7 +4,12 @@ import { readFollowOptions } from '../../../server/follow/follow-options.js';
 test('the source is named by an address, and a node of ours by options', (t) => {
   const options = readFollowOptions(['rediss://ann:p%40ss@[::1]', '-p', '7001', '--merge'], {});
   t.deepEqual(options, {
-    source: { host: '::1', port: 6379, credentials: { user: 'ann', password: 'p@ss' }, tls: {} },
+    source: {
+      host: '::1',
+      port: 6379,
+      credentials: { user: 'ann', password: 'p@ss' },
+      tls: { rejectUnauthorized: true },
+    },
     address: { host: '127.0.0.1', port: 7001, credentials: undefined, tls: undefined },
     mode: 'MERGE',
   });
