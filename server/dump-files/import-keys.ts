@@ -41,6 +41,8 @@ export class KeyImport {
   };
   /** The first errors, with the names of their keys. */
   readonly examples: string[] = [];
+  /** Called for every key, module value or library that is not written. */
+  onRefused: (entry: FileEntry, reason: string) => void = () => undefined;
   readonly #client: NodeClient;
   readonly #replaces: boolean;
   readonly #inFlight = new InFlight();
@@ -67,6 +69,7 @@ export class KeyImport {
     if (entry.kind !== 'key') {
       this.counts.ofModules++;
       this.#note(entry.name, `its type is ${entry.typeName}`);
+      this.onRefused(entry, `its type is ${entry.typeName}`);
       return;
     }
     if (entry.expiryMs !== 0 && entry.expiryMs <= Date.now()) {
@@ -123,6 +126,7 @@ export class KeyImport {
     } else {
       this.counts.refused++;
       this.#note(key.name, reply.message);
+      this.onRefused(key, reply.message);
     }
   }
 
@@ -156,6 +160,7 @@ export class KeyImport {
     else {
       this.counts.librariesRefused++;
       this.#note(code.subarray(0, Math.max(0, code.indexOf('\n'))), reply.message);
+      this.onRefused({ kind: 'library', code }, reply.message);
     }
   }
 

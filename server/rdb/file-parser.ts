@@ -34,6 +34,7 @@ export interface FileKey extends ValueForm {
 /** A key whose value is of a type that there is not here. */
 export interface ForeignKey {
   readonly kind: ForeignKind;
+  readonly db: number;
   readonly name: Buffer;
   /** What people call it. */
   readonly typeName: string;
@@ -75,6 +76,8 @@ export class UnreadableFile extends Error {}
 export class FileParser {
   /** How many keys were only counted. */
   counted = 0;
+  /** The database selected in the replication stream that follows the file. A replica sends no `SELECT` for it. */
+  streamDb = 0;
   readonly #onlyCounts: boolean;
   #parts: Buffer[] = [];
   #held = 0;
@@ -174,8 +177,9 @@ export class FileParser {
         reader.byte();
         return undefined;
       case NOTE: {
-        const isSibling = reader.string().equals(Buffer.from(SIBLING_NOTE));
-        if (isSibling) this.#siblings = [...this.#siblings, reader.string()];
+        const name = reader.string().toString('latin1');
+        if (name === SIBLING_NOTE) this.#siblings = [...this.#siblings, reader.string()];
+        else if (name === 'repl-stream-db') this.streamDb = Number(reader.string());
         else reader.skipString();
         return undefined;
       }
@@ -201,7 +205,7 @@ export class FileParser {
     if (foreign === undefined && this.#onlyCounts) return this.#count(reader, form);
     const name = reader.string();
     const start = reader.at;
-    const other = foreign && { kind: foreign, name, typeName: skipForeign(reader) };
+    const other = foreign && { kind: foreign, db: this.#db, name, typeName: skipForeign(reader) };
     if (other === undefined) skipValue(reader, form);
     const expiryMs = this.#expiryMs;
     const siblings = this.#siblings;
