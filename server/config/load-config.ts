@@ -32,6 +32,7 @@ const WORDS = {
   import: 'import',
   export: 'export',
   follow: 'follow',
+  verify: 'verify',
   // Who looks for these finds them: a backup is what `export` writes.
   restore: 'import',
   backup: 'export',

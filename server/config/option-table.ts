@@ -58,6 +58,7 @@ export function helpText(): string {
     '       cartwheel export FILE [--port P]        writes all keys of a running cluster into an RDB file',
     '       cartwheel follow redis://H:P             copies a running Redis into a running cluster, and then what changes',
     '       cartwheel follow --to redis://H:P        copies a running cluster to a running Redis, and then what changes',
+    '       cartwheel verify redis://H:P             compares a running Redis with a running cluster, and lists the differences',
     '       cartwheel backup FILE, restore FILE     do the same as export and import',
     '',
     'Every option can stand in the file (`option value`, as in redis.conf), in the environment',

@@ -25,6 +25,8 @@ export class NodeClient {
   readonly #socket: Duplex;
   readonly #address: string;
   readonly #waiting: { readonly resolve: (reply: NodeReply) => void; readonly reject: (reason: Error) => void }[] = [];
+  readonly #parser: RedisParser;
+  #isExact: boolean;
   #next = 0;
   #fault: Error | undefined;
   #heard: (message: NodeReply) => void = () => undefined;
@@ -34,6 +36,7 @@ export class NodeClient {
   constructor(socket: Duplex, address: string, isExact = false) {
     this.#socket = socket;
     this.#address = address;
+    this.#isExact = isExact;
     const take = (reply: unknown): void => {
       const waiting = this.#waiting[this.#next];
       if (waiting === undefined) {
@@ -43,14 +46,14 @@ export class NodeClient {
       if (++this.#next === this.#waiting.length) this.#next = this.#waiting.length = 0;
       waiting.resolve(reply as NodeReply);
     };
-    const parser = new RedisParser({
+    this.#parser = new RedisParser({
       returnBuffers: true,
       stringNumbers: isExact,
-      returnReply: isExact ? (reply) => take(exact(reply)) : take,
+      returnReply: (reply) => take(this.#isExact ? exact(reply) : reply),
       returnError: take,
       returnFatalError: () => this.#fail('does not speak the Redis protocol, or only over TLS'),
     });
-    socket.on('data', (chunk) => parser.execute(chunk));
+    socket.on('data', (chunk) => this.#parser.execute(chunk));
     socket.on('error', ({ message }) => this.#fail(`can't be reached: ${message}`));
     socket.on('close', () => this.#fail('has closed the connection'));
   }
@@ -79,6 +82,12 @@ export class NodeClient {
   /** Rejects if the connection breaks. */
   ask(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
     return this.#send(requestOf(words));
+  }
+
+  /** From now on, a number that JavaScript would round comes as its digits. */
+  useExactNumbers(): void {
+    this.#isExact = true;
+    this.#parser.setStringNumbers(true);
   }
 
   /** As `ask`, with one command as clients send it. */

@@ -1,0 +1,57 @@
+/** Compares one key: existence, type, value and expiry. */
+import { compareArrays, compareHashes, compareLists, compareSets, compareSortedSets } from './compare-collections.js';
+import { compareStreams } from './compare-streams.js';
+import { compareStrings } from './compare-strings.js';
+import { type Difference, EXTRA, MISSING, mismatch } from './difference.js';
+import { expiryMismatch, GONE, isSameExpiry, readExpiry } from './expiry.js';
+import { both, type KeyPair, keyChanged, UnreadableKey } from './key-reader.js';
+import { PAGE_BYTES } from './limits.js';
+import type { Semaphore } from './semaphore.js';
+
+export interface CompareRules {
+  readonly ttlToleranceMs: number;
+  /** Compare only the newest value of a string. */
+  readonly ignoresSiblings: boolean;
+}
+
+type CompareValues = (pair: KeyPair, ttlToleranceMs: number) => Promise<Difference | undefined>;
+
+const COLLECTIONS: ReadonlyMap<string, CompareValues> = new Map([
+  ['hash', compareHashes],
+  ['list', compareLists],
+  ['set', compareSets],
+  ['zset', compareSortedSets],
+  ['stream', compareStreams],
+  ['array', compareArrays],
+]);
+
+/**
+ * Returns undefined if the key is the same on both sides, or absent from both.
+ * @param valueBytes limits the bytes that concurrent comparisons read
+ * @throws UnreadableKey
+ */
+export async function compareKey(
+  pair: KeyPair,
+  { ttlToleranceMs, ignoresSiblings }: CompareRules,
+  valueBytes: Semaphore,
+): Promise<Difference | undefined> {
+  const [[type, clusterType], expiries] = await Promise.all([
+    both(pair, async (reader) => String(await reader.ask('TYPE'))),
+    both(pair, readExpiry),
+  ]);
+  if (type === 'none') return clusterType === 'none' ? undefined : EXTRA;
+  const compareCollections = COLLECTIONS.get(type);
+  if (type !== 'string' && compareCollections === undefined) {
+    const reason = `the module type ${type} cannot be compared`;
+    if (clusterType === 'none') return { ...MISSING, reason: `${MISSING.reason}; ${reason}` };
+    throw new UnreadableKey(reason);
+  }
+  if (clusterType === 'none') return MISSING;
+  if (type !== clusterType) return mismatch('type', type, clusterType);
+  if (expiries.some(({ atMs }) => atMs === GONE)) throw keyChanged();
+  const difference = await (compareCollections === undefined
+    ? compareStrings(pair, valueBytes, ignoresSiblings)
+    : valueBytes.run(PAGE_BYTES, () => compareCollections(pair, ttlToleranceMs)));
+  if (difference !== undefined) return difference;
+  return isSameExpiry(...expiries, ttlToleranceMs) ? undefined : expiryMismatch('expiry', ...expiries);
+}

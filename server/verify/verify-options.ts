@@ -1,0 +1,82 @@
+import { parseArgs } from 'node:util';
+import { complain } from '../complain.js';
+import {
+  CONNECTION_OPTIONS,
+  CONNECTION_USAGE,
+  type NodeAddress,
+  readNodeAddress,
+  unknownWord,
+} from '../status/connection-options.js';
+import { REMOTE_SOURCE } from '../status/remote-options.js';
+import type { ComparisonRules } from './comparison.js';
+
+export interface VerifyOptions extends ComparisonRules {
+  readonly source: NodeAddress;
+  /** A node of the cluster. */
+  readonly cluster: NodeAddress;
+  readonly timeoutMs: number;
+}
+
+export const VERIFY_USAGE = `Usage: cartwheel verify redis://[USER:PASSWORD@]HOST:PORT [--port P] [--host H] [--user U] [--pass W] [--tls …]
+Compares a Redis, a Valkey, a Redis Cluster or another Cartwheel (the source) with a running cluster: the keys, types, values and TTLs
+of all databases, and the function libraries. It lists each difference and writes nothing.
+Exit code: 0 if there is no difference, 1 if a key differs or could not be verified, 2 if the comparison could not be completed.
+  --allow-extra cluster   accepts keys and libraries that only the cluster has, as after follow --merge
+  --allow-extra source    accepts those that only the source has, as after follow --to … --merge
+  --ignore-siblings       compares only the newest value of a key that has siblings
+  --ttl-tolerance-ms N    accepts expiry times that are up to N ms apart (0)
+  --recheck-delay-ms N    waits N ms before it checks a differing key again (1000)
+  --timeout-ms N          fails if a server does not answer for N ms (30000)
+${REMOTE_SOURCE.usage}The cluster:
+${CONNECTION_USAGE}`;
+
+const OPTIONS = {
+  ...CONNECTION_OPTIONS,
+  ...REMOTE_SOURCE.options,
+  'allow-extra': { type: 'string' },
+  'ignore-siblings': { type: 'boolean', default: false },
+  'ttl-tolerance-ms': { type: 'string', default: '0' },
+  'recheck-delay-ms': { type: 'string', default: '1000' },
+  'timeout-ms': { type: 'string', default: '30000' },
+} as const;
+/** The longest delay that a timer of Node accepts. */
+const DURATION_MS_MAX = 2 ** 31 - 1;
+
+/** Returns a text if something is wrong, and '' if the user asks for help. */
+export function readVerifyOptions(
+  argv: readonly string[],
+  environment: Readonly<Record<string, string | undefined>>,
+): VerifyOptions | string {
+  const wrong = unknownWord(argv, OPTIONS, 1);
+  if (wrong !== undefined) return wrong;
+  try {
+    const { values, positionals } = parseArgs({ args: [...argv], options: OPTIONS, allowPositionals: true });
+    if (values.help) return '';
+    const [url] = positionals;
+    if (url === undefined) return 'expected the address of a server';
+    const source = REMOTE_SOURCE.read(url, values, environment, (text) => complain('cartwheel verify', text));
+    if (typeof source === 'string') return source;
+    const cluster = readNodeAddress(values, environment);
+    if (typeof cluster === 'string') return cluster;
+    const allowsExtraIn = values['allow-extra'];
+    if (allowsExtraIn !== undefined && allowsExtraIn !== 'cluster' && allowsExtraIn !== 'source') {
+      return '--allow-extra: expected cluster or source';
+    }
+    const duration = (name: keyof typeof OPTIONS & `${string}-ms`, min: number): number => {
+      const ms = Number(values[name]);
+      if (/^\d+$/.test(values[name]) && ms >= min && ms <= DURATION_MS_MAX) return ms;
+      throw new Error(`--${name}: expected ${min} to ${DURATION_MS_MAX}`);
+    };
+    return {
+      source,
+      cluster,
+      allowsExtraIn,
+      ignoresSiblings: values['ignore-siblings'],
+      ttlToleranceMs: duration('ttl-tolerance-ms', 0),
+      recheckDelayMs: duration('recheck-delay-ms', 0),
+      timeoutMs: duration('timeout-ms', 1),
+    };
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
+  }
+}
