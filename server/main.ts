@@ -26,11 +26,12 @@ else if (asked === undefined) await serveNode();
 else await runClient(asked);
 
 /** Loads no more than this takes: no store, no node. */
-async function runClient(name: 'status' | 'import' | 'export' | 'follow' | 'verify'): Promise<void> {
+async function runClient(name: 'status' | 'import' | 'export' | 'backup' | 'follow' | 'verify'): Promise<void> {
   const programs = {
     status: async () => (await import('./status/status.js')).runStatus,
     import: async () => (await import('./dump-files/import.js')).runImport,
     export: async () => (await import('./dump-files/export.js')).runExport,
+    backup: async () => (await import('./dump-files/export.js')).runBackup,
     verify: async () => (await import('./verify/verify.js')).runVerify,
     follow: async () => {
       const leaves = argv.some((word) => /^--to(?:=|$)/.test(word));

@@ -100,6 +100,11 @@ export class Databases {
     return this.#state.order.stored[number] ?? number;
   }
 
+  /** Changes with every `SWAPDB`. 0: there was none. */
+  get swapStamp(): number {
+    return this.#state.order.stamp;
+  }
+
   /** The counter up to which a stored database was flushed. 0: never. */
   flushedUpTo(db: number): number {
     return watermarkOf(this.#state, db);

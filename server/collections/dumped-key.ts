@@ -3,15 +3,19 @@
  *
  * ```
  *   `$` | length of the payload u32 | payload | (expiry f64 | length u32 | name) …          the fields that expire
+ *   `%` | losses, one bit for each index in `LOSSES`, u8 | payload                          for `DUMP … VERSION`
  * ```
  */
 import type { CollectionType, Element } from '../../cluster/version/collection.js';
 import { elementsPayload, streamPayload } from '../rdb/collection-payload.js';
+import { LOSSES, type Loss, versionedPayload } from '../rdb/versioned-payload.js';
 import type { Stream } from './stream.js';
 import type { Work } from './work.js';
 
 /** No encoded collection and no error reply begins so. */
 export const DUMPED = 36;
+const VERSIONED = 37;
+const VERSIONED_FORM = /^dump-(\d+)$/;
 const HEADER_BYTES = 5;
 const FIELD_HEADER_BYTES = 12;
 
@@ -21,8 +25,39 @@ export interface DumpedKey {
   expiringFields(): ReadonlyMap<number, readonly Buffer[]>;
 }
 
-/** The answer, in pieces. `collection` is that of the type, and has these elements. */
-export function* dumpOpen(type: CollectionType, collection: unknown, elements: Iterable<Element>): Work<Buffer[]> {
+export interface VersionedKey {
+  readonly payload: Buffer;
+  readonly losses: readonly Loss[];
+}
+
+interface Open {
+  /** The object of the collection's type. */
+  readonly collection: unknown;
+  each(): Iterable<Element>;
+}
+
+/** The answer, in pieces. `form` is `dump`, or `dump-` and an RDB version. */
+export function dumpOpen(type: CollectionType, open: Open, form: string, nowMs: number): Work<Buffer[]> {
+  const version = VERSIONED_FORM.exec(form)?.[1];
+  if (version === undefined) return dumpPlain(type, open.collection, open.each());
+  return dumpVersioned(type, open, Number(version), nowMs);
+}
+
+function* dumpVersioned(type: CollectionType, open: Open, version: number, nowMs: number): Work<Buffer[]> {
+  const collection =
+    type === 'stream' ? { type, stream: open.collection as Stream } : { type, each: () => open.each() };
+  const { pieces, losses } = yield* versionedPayload(collection, version, nowMs);
+  const bits = losses.reduce((sum, loss) => sum | (1 << LOSSES.indexOf(loss)), 0);
+  return [Buffer.of(VERSIONED, bits), ...pieces];
+}
+
+/** Undefined: the answer has another form. The payload is a slice of the answer. */
+export function decodeVersioned(answer: Buffer): VersionedKey | undefined {
+  if (answer[0] !== VERSIONED) return undefined;
+  return { payload: answer.subarray(2), losses: LOSSES.filter((_loss, index) => (answer[1] >> index) & 1) };
+}
+
+function* dumpPlain(type: CollectionType, collection: unknown, elements: Iterable<Element>): Work<Buffer[]> {
   const fields: Buffer[] = [];
   function* noting(): Generator<Element, void> {
     for (const element of elements) {

@@ -194,7 +194,7 @@ class FunctionsOnKey implements OpenKey {
   *#whole([, most, form]: Read['args']): Work<Buffer> {
     const pieces = yield* this.#key.whole(
       most === undefined ? Number.POSITIVE_INFINITY : Number(most),
-      form !== undefined,
+      form?.toString('latin1'),
     );
     // As `#told`.
     return yield* joined(this.#tellsFacts ? [...pieces, Buffer.of(TOLD)] : pieces);

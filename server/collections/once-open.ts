@@ -146,14 +146,14 @@ export class OnceOpen {
   }
 
   /** All that is there, in pieces: as a value, or as `dumpOpen` gives it. None if that has more than `bytesMax`. */
-  *whole(bytesMax: number, isDumped: boolean): Work<readonly Buffer[]> {
+  *whole(bytesMax: number, dumpForm: string | undefined): Work<readonly Buffer[]> {
     const { newest } = this.#held;
     const type = this.#type?.name;
     if (newest === undefined) return [];
     if (newest.kind === COLLECTION && this.#type === undefined) return [newest.value];
     if (this.isMissing || type === undefined) return [];
     if (bytesMax < Number.POSITIVE_INFINITY && isLonger(this.each(), bytesMax)) return [];
-    if (isDumped) return yield* dumpOpen(type, this.collection, this.each());
+    if (dumpForm !== undefined) return yield* dumpOpen(type, this, dumpForm, this.#held.nowMs);
     const elements: Element[] = [];
     const clock = new Map<ActorId, number>();
     yield* eachOf(this.each(), (element) => {

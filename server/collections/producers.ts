@@ -18,6 +18,11 @@ interface Added {
   readonly ms: number;
 }
 
+interface ProducerRecords {
+  readonly producer: string;
+  readonly entries: readonly { readonly name: string; readonly id: string }[];
+}
+
 export interface ProducerSettings {
   readonly durationSeconds: number;
   /** For each producer. */
@@ -111,6 +116,24 @@ export class Producers {
       producers: living.filter((count) => count > 0).length,
       names: living.reduce((sum, count) => sum + count, 0),
     };
+  }
+
+  /** Whether the settings were changed, or a record has not expired yet. */
+  hasState(nowMs: number): boolean {
+    const { durationSeconds, namesMax } = this.#settings;
+    const isDefault = durationSeconds === DEFAULTS.durationSeconds && namesMax === DEFAULTS.namesMax;
+    return !isDefault || this.counts(nowMs).names > 0;
+  }
+
+  /** The records that have not expired: producers by name, and their entries by id. */
+  records(nowMs: number): readonly ProducerRecords[] {
+    const all = Array.from(this.#added, ([producer, names]) => ({
+      producer,
+      entries: [...names]
+        .flatMap(([name, added]) => (this.#isOver(added, nowMs) ? [] : [{ name, id: added.id }]))
+        .sort((a, b) => (a.id < b.id ? -1 : 1)),
+    }));
+    return all.filter(({ entries }) => entries.length > 0).sort((a, b) => (a.producer < b.producer ? -1 : 1));
   }
 
   #isOver({ ms }: Added, nowMs: number): boolean {

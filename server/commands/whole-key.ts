@@ -39,7 +39,7 @@ export function getWhole(
 export function getLarge(
   keys: Keys,
   address: Address,
-  form: 'value' | 'dump',
+  form: 'value' | 'dump' | `dump-${number}`,
   done: (failure: Failure | undefined, object: ObjectBytes | undefined, answer?: Buffer) => void,
 ): void {
   keys.get(address, undefined, (_state, failure, object) => {
@@ -59,7 +59,7 @@ export function getLarge(
     const words = [
       ALL_ELEMENTS,
       `${isStep ? STEP_BYTES_MAX : Number.POSITIVE_INFINITY}`,
-      ...(form === 'dump' ? [form] : []),
+      ...(form === 'value' ? [] : [form]),
     ];
     const request = encodeRequest(
       words.map((word) => Buffer.from(word)),

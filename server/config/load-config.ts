@@ -33,9 +33,8 @@ const WORDS = {
   export: 'export',
   follow: 'follow',
   verify: 'verify',
-  // Who looks for these finds them: a backup is what `export` writes.
   restore: 'import',
-  backup: 'export',
+  backup: 'backup',
 } as const;
 
 /** A word that is no option, and does not look like the name of a file. */

@@ -59,7 +59,7 @@ export function helpText(): string {
     '       cartwheel follow redis://H:P             copies a running Redis into a running cluster, and then what changes',
     '       cartwheel follow --to redis://H:P        copies a running cluster to a running Redis, and then what changes',
     '       cartwheel verify redis://H:P             compares a running Redis with a running cluster, and lists the differences',
-    '       cartwheel backup FILE, restore FILE     do the same as export and import',
+    '       cartwheel backup FILE, restore FILE     export everything that can be stored, and import it',
     '',
     'Every option can stand in the file (`option value`, as in redis.conf), in the environment',
     '(CARTWHEEL_REQUEST_TIMEOUT_MS=500) and on the command line; the later wins. A redis.conf works unchanged: the log',

@@ -1,7 +1,7 @@
 import { chmodSync, closeSync, fsyncSync, openSync, renameSync, rmSync, statSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { syncFolder } from '../../cluster/storage/node-sync.js';
 
-const READ_ONLY = 'r';
 const NEW_ONLY = 'wx';
 
 /**
@@ -19,12 +19,7 @@ export function replaceFile(path: string, content: string | Buffer, newMode?: nu
     rmSync(temporary, { force: true });
     throw error;
   }
-  const folder = openSync(dirname(path), READ_ONLY);
-  try {
-    fsyncSync(folder);
-  } finally {
-    closeSync(folder);
-  }
+  syncFolder(dirname(path));
 }
 
 function writeSynced(path: string, content: string | Buffer, mode: number): void {

@@ -1,62 +1,81 @@
-/** `cartwheel export`: writes all keys of a running cluster into an RDB file. */
-
-import { open, rename, rm, stat } from 'node:fs/promises';
+/** `cartwheel export` and `cartwheel backup`: write all keys of a running cluster into an RDB file. */
 import { complain } from '../complain.js';
+import { type Loss, RDB_VERSION } from '../rdb/versioned-payload.js';
 import { countText } from '../status/amounts.js';
 import { messageOf } from '../status/connection-options.js';
-import { KeyExport } from './export-keys.js';
-import { EXPORT_USAGE, readFileOptions } from './file-options.js';
-import { shownName } from './import-keys.js';
+import { DatabaseWatch } from './database-watch.js';
+import { KeyExport, type OnLoss } from './export-keys.js';
+import { EXPORT_USAGE, type FileOptions, readFileOptions } from './file-options.js';
+import { KeyReport } from './key-report.js';
+import { writeNewFile } from './new-file.js';
 import { NodeClient } from './node-client.js';
 import { ProgressLine } from './progress-line.js';
 
-/** Returns the exit code: 0, or 1 if there is no file, or something is not in it. */
-export async function runExport(argv: readonly string[]): Promise<number> {
-  const options = readFileOptions(argv, process.env, false);
+/** The reason that is printed for each key, and the label of the count. */
+const LOSS_TEXTS: Readonly<Record<Loss, readonly [reason: string, label: string]>> = {
+  'field-ttls': ['its fields lose their TTLs', 'hashes without their field TTLs (--version 7.4 keeps them)'],
+  'released-entries': [
+    'entries released by XNACK go to a consumer with an empty name',
+    'streams with released entries (--version 8 keeps them)',
+  ],
+  idempotency: ['it loses its idempotency state', 'streams without their idempotency state (--version 8 keeps it)'],
+  array: ['it is an array, and is left out', 'arrays left out (--version 8 keeps them)'],
+  siblings: ['Redis loads only the newest of its siblings', 'keys with siblings, of which Redis loads only the newest'],
+};
+
+/** Returns the exit code: 0, or 1 if there is no file or the file lacks something. */
+export async function runExport(argv: readonly string[], command: 'export' | 'backup' = 'export'): Promise<number> {
+  const warn = (text: string): void => complain(`cartwheel ${command}`, text);
+  const options = readFileOptions(argv, process.env, command);
   if (typeof options === 'string') {
     if (options === '') process.stdout.write(EXPORT_USAGE);
-    else complain('cartwheel export', `${options}\n\n${EXPORT_USAGE.trimEnd()}`);
+    else warn(`${options}\n\n${EXPORT_USAGE.trimEnd()}`);
     return options === '' ? 0 : 1;
   }
-  const { file, address, version } = options;
-  const unfinished = `${file}.unfinished`;
-  const progress = new ProgressLine(process.stderr);
   let client: NodeClient | undefined;
   try {
-    if (await exists(file)) throw new Error(`${file} exists already`);
-    client = await NodeClient.open(address);
-    const output = await open(unfinished, 'w');
-    const keys = new KeyExport(client, (bytes) => output.appendFile(bytes), version === '8');
-    try {
-      await keys.run((done) => progress.show(done, `${countText(keys.written)} keys`));
-      await output.sync();
-    } finally {
-      await output.close();
-    }
-    await rename(unfinished, file);
-    progress.end();
-    const hasAll = keys.arrays === 0 || version === '8';
-    if (hasAll && keys.arrays > 0) {
-      process.stdout.write(`arrays, for which Redis must be 8.8 or later: ${countText(keys.arrays)}\n`);
-    }
-    process.stdout.write(`keys written: ${countText(keys.written)}\n`);
-    if (hasAll) return 0;
-    const names = keys.arrayNames.map((name) => `  ${shownName(name)}\n`).join('');
-    process.stdout.write(`arrays left out (--version 8 keeps them): ${countText(keys.arrays)}\n${names}`);
-    return 1;
+    client = await NodeClient.open(options.address, undefined, options.timeoutMs);
+    return await exportFile(options, client, warn);
   } catch (error) {
-    progress.end();
-    await rm(unfinished, { force: true });
-    complain('cartwheel export', messageOf(error));
+    warn(messageOf(error));
     return 1;
   } finally {
     client?.close();
   }
 }
 
-async function exists(file: string): Promise<boolean> {
-  return stat(file).then(
-    () => true,
-    () => false,
-  );
+/** As `runExport`, but the default format keeps everything. */
+export function runBackup(argv: readonly string[]): Promise<number> {
+  return runExport(argv, 'backup');
+}
+
+async function exportFile(options: FileOptions, client: NodeClient, warn: (text: string) => void): Promise<number> {
+  const { file, version, listsAll } = options;
+  const progress = new ProgressLine(process.stderr);
+  const report = new KeyReport((line) => {
+    progress.end();
+    warn(line);
+  }, listsAll);
+  const losses = new Map<Loss, number>();
+  const onLoss: OnLoss = (db, name, loss) => {
+    losses.set(loss, (losses.get(loss) ?? 0) + 1);
+    // The newest format is that of backups, and a restore brings back all siblings.
+    if (loss !== 'siblings' || version < RDB_VERSION.redis88) report.add(db, name, LOSS_TEXTS[loss][0]);
+  };
+  const watch = await DatabaseWatch.begin(client);
+  if (watch.refusal !== undefined) warn(`a flush or swap during this run would go unnoticed: ${watch.refusal}`);
+  const { keys, change } = await writeNewFile(file, async (write) => {
+    const keys = new KeyExport(client, write, version, onLoss);
+    await keys.run((done) => progress.show(done, `${countText(keys.written)} keys`));
+    return { keys, change: await watch.change() };
+  }).finally(() => progress.end());
+
+  report.end();
+  const print = (label: string, count: number) => process.stdout.write(`${label}: ${countText(count)}\n`);
+  for (const [loss, count] of losses) print(LOSS_TEXTS[loss][1], count);
+  if (keys.forRedis88 > 0) print('arrays and streams for which Redis must be 8.8 or later', keys.forRedis88);
+  print('keys written', keys.written);
+  if (change !== undefined)
+    warn(`${change} during this run, so ${file} may lack keys or have them in another database`);
+  return report.count === 0 && change === undefined ? 0 : 1;
 }

@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util';
+import { RDB_VERSION } from '../rdb/versioned-payload.js';
 import {
   CONNECTION_OPTIONS,
   CONNECTION_USAGE,
@@ -7,36 +8,59 @@ import {
   unknownWord,
 } from '../status/connection-options.js';
 
-/** What `cartwheel import` and `cartwheel export` are told. */
+/** The options of `cartwheel import`, `export` and `backup`. */
 export interface FileOptions {
   readonly file: string;
-  /** Whether keys of the file take the place of those that are there. Only for `import`. */
+  /** Import: keys of the file overwrite existing ones. */
   readonly replaces: boolean;
-  /** Whether what stands before the damage is imported. Otherwise nothing is. Only for `import`. */
+  /** Import: write the readable part of a damaged file, instead of nothing. */
   readonly takesDamaged: boolean;
-  /** Whether the file is only read, and no node is asked. Only for `import`. */
+  /** Import: only read the file, without contacting a node. */
   readonly checksOnly: boolean;
-  /** The Redis that shall load the file. Only for `export`. */
-  readonly version: string;
+  /** Export: the newest RDB version that the reader of the file knows. */
+  readonly version: number;
+  /** Name every key that differs, not only the first ones. */
+  readonly listsAll: boolean;
+  /** How long the node may be silent while requests are in flight. */
+  readonly timeoutMs: number;
   readonly address: NodeAddress;
 }
 
-export const IMPORT_USAGE = `Usage: cartwheel import FILE [--check] [--replace] [--damaged] [--port P] [--host H] [--user U] [--pass W] [--tls …]
-Writes the keys of an RDB file of Redis (up to 8.8) or Valkey (up to 9.1) into a running cluster.
-  --check    only reads the file, asks no node, and says how much is in it; exit code 1 if it is damaged
-  --replace  overwrites keys and libraries of functions that are there already; without it they stay, and a second run goes on
-             where the first was stopped
-  --damaged  also takes a damaged file, up to the damage; without it such a file changes nothing
+const COMMON_USAGE = `  --list-all   names every key that differs, not only the first 100
+  --timeout S  fails if the node does not reply for S seconds (60)
 ${CONNECTION_USAGE}`;
 
-export const EXPORT_USAGE = `Usage: cartwheel export FILE [--version 8] [--port P] [--host H] [--user U] [--pass W] [--tls …]
-Writes all keys of a running cluster into an RDB file, which redis-server 7.0 loads. FILE must not exist.
-  --version 8  for Redis from 7.4 on: fields of hashes keep their times to live; arrays are in it, and need Redis 8.8
-${CONNECTION_USAGE}`;
+export const IMPORT_USAGE: string = `Usage: cartwheel import FILE [--check] [--replace] [--damaged] [--port P] [--host H] [--user U] [--pass W] [--tls …]
+Writes a backup, or an RDB file of Redis (up to 8.8) or Valkey (up to 9.1), into a running cluster. Also called cartwheel restore.
+Exits with 0 only if the cluster then has every key as the file has it. Run it again to resume an interrupted import.
+  --check    only reads the file and counts its keys; exit code 1 if it is damaged
+  --replace  overwrites existing keys and function libraries; without it they stay, and those that differ are named
+  --damaged  imports the readable part of a damaged file, whose values may be wrong; without it such a file changes nothing
+${COMMON_USAGE}`;
 
-const EXPORT_OPTIONS = { ...CONNECTION_OPTIONS, version: { type: 'string', default: '7' } } as const;
-const IMPORT_OPTIONS = {
+export const EXPORT_USAGE: string = `Usage: cartwheel export FILE [--version 7|7.4|8] [--port P] [--host H] [--user U] [--pass W] [--tls …]
+       cartwheel backup FILE [--port P] [--host H] [--user U] [--pass W] [--tls …]
+Writes all keys of a running cluster into an RDB file. FILE must not exist. Names what the file can not carry, and then exits with 1.
+  --version 7    for Redis 7.0 and Valkey; the default of export
+  --version 7.4  also keeps the TTLs of hash fields
+  --version 8    keeps everything; the default of backup. Arrays, XNACK and IDMP state need Redis 8.8
+${COMMON_USAGE}`;
+
+const VERSIONS: ReadonlyMap<string, number> = new Map([
+  ['7', RDB_VERSION.redis70],
+  ['7.4', RDB_VERSION.redis74],
+  ['8', RDB_VERSION.redis88],
+]);
+const TIMEOUT_S_MAX = 86_400;
+
+const COMMON_OPTIONS = {
   ...CONNECTION_OPTIONS,
+  'list-all': { type: 'boolean', default: false },
+  timeout: { type: 'string', default: '60' },
+} as const;
+const EXPORT_OPTIONS = { ...COMMON_OPTIONS, version: { type: 'string' } } as const;
+const IMPORT_OPTIONS = {
+  ...COMMON_OPTIONS,
   check: { type: 'boolean', default: false },
   replace: { type: 'boolean', default: false },
   damaged: { type: 'boolean', default: false },
@@ -46,23 +70,24 @@ const IMPORT_OPTIONS = {
 export function readFileOptions(
   argv: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
-  isImport: boolean,
+  command: 'import' | 'export' | 'backup',
 ): FileOptions | string {
-  const options = isImport ? IMPORT_OPTIONS : EXPORT_OPTIONS;
-  const wrong = unknownWord(argv, options, 1);
+  const wrong = unknownWord(argv, command === 'import' ? IMPORT_OPTIONS : EXPORT_OPTIONS, 1);
   if (wrong !== undefined) return wrong;
   try {
     const every = { ...EXPORT_OPTIONS, ...IMPORT_OPTIONS };
     const { values, positionals } = parseArgs({ args: [...argv], options: every, allowPositionals: true });
     if (values.help) return '';
     const [file] = positionals;
-    const { version } = values;
-    if (version !== '7' && version !== '8') return `--version: expected 7 or 8, not '${version}'`;
+    const version = VERSIONS.get(values.version ?? (command === 'backup' ? '8' : '7'));
+    if (version === undefined) return `--version: expected 7, 7.4 or 8, not '${values.version}'`;
+    const timeoutS = Number(values.timeout);
+    if (!(timeoutS > 0 && timeoutS <= TIMEOUT_S_MAX)) return `--timeout: expected seconds, up to ${TIMEOUT_S_MAX}`;
     if (file === undefined) return 'expected the name of a file';
     const address = readNodeAddress(values, environment);
-    return typeof address === 'string'
-      ? address
-      : { file, checksOnly: values.check, replaces: values.replace, takesDamaged: values.damaged, version, address };
+    if (typeof address === 'string') return address;
+    const { check: checksOnly, replace: replaces, damaged: takesDamaged, 'list-all': listsAll } = values;
+    return { file, checksOnly, replaces, takesDamaged, version, listsAll, timeoutMs: timeoutS * 1000, address };
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
   }

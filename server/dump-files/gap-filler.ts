@@ -16,6 +16,8 @@ const NEVER = Buffer.from('0');
 export class GapFiller {
   /** Whether `begun` has resolved. */
   hasLooked = false;
+  /** Whether the node reported keys in the database. */
+  hadKeys = false;
   readonly #client: NodeClient;
   #begun: Promise<void> | undefined;
   #token: Buffer | undefined;
@@ -36,6 +38,7 @@ export class GapFiller {
   begun(): Promise<void> {
     this.#begun ??= patiently(() => this.#client.ask('DYNAMO', 'EMPTY')).then((token) => {
       this.hasLooked = true;
+      this.hadKeys = token === null;
       if (Buffer.isBuffer(token)) this.#token = token;
     });
     return this.#begun;

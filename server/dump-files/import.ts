@@ -1,120 +1,121 @@
-/** `cartwheel import`: writes the keys of an RDB file of Redis into a running cluster. */
-
-import { createReadStream } from 'node:fs';
-import { stat } from 'node:fs/promises';
+/** `cartwheel import` and `cartwheel restore`: write the keys of an RDB file into a running cluster. */
 import { complain } from '../complain.js';
 import { type FileEntry, FileParser, UnreadableFile } from '../rdb/file-parser.js';
 import { countText } from '../status/amounts.js';
 import { messageOf } from '../status/connection-options.js';
+import { DatabaseWatch } from './database-watch.js';
 import { type FileOptions, IMPORT_USAGE, readFileOptions } from './file-options.js';
-import { type ImportCounts, KeyImport } from './import-keys.js';
+import { type ImportCounts, KeyImport, nameOf } from './import-keys.js';
+import { KeyReport } from './key-report.js';
+import { findMissing, mayEvict } from './missing-keys.js';
 import { NodeClient } from './node-client.js';
-import { ProgressLine } from './progress-line.js';
+import { readEntries } from './read-file.js';
 
-/** The keys of a longer one would outlive the young generation of the heap, and be copied. */
-const CHUNK_BYTES = 64 * 1024;
-/** After so many keys of a chunk the progress may be shown: to write the numbers takes longer than a short key. */
-const SHOWN_EVERY = 500;
-
-/** What each count means to people, as they come. */
+/** The labels of the counts, in the order in which they are printed. */
 const COUNT_TEXTS: readonly (readonly [name: keyof ImportCounts, text: string])[] = [
   ['written', 'keys written'],
   ['libraries', 'libraries of functions loaded'],
-  ['librariesKept', 'libraries of functions that were there already and stay (--replace overwrites them)'],
-  ['kept', 'keys that were there already and stay (--replace overwrites them)'],
+  ['librariesKept', 'libraries of functions that were there already, with the same code'],
+  ['kept', 'keys that were there already, with the same value'],
   ['expired', 'keys that have expired since'],
+  ['differing', 'keys that differ from the file and stay (--replace overwrites them)'],
+  ['librariesDiffering', 'libraries of functions that differ from the file and stay (--replace overwrites them)'],
   ['ofModules', 'values of modules left out'],
   ['refused', 'keys refused'],
   ['librariesRefused', 'libraries of functions refused'],
 ];
 
-/** Returns the exit code: 0, or 1 if something is missing. */
+const warn = (text: string): void => complain('cartwheel import', text);
+const print = (label: string, count: number): void => void process.stdout.write(`${label}: ${countText(count)}\n`);
+
+/** Returns the exit code: 0 if the cluster has every key as the file has it, and otherwise 1. */
 export async function runImport(argv: readonly string[]): Promise<number> {
-  const options = readFileOptions(argv, process.env, true);
+  const options = readFileOptions(argv, process.env, 'import');
   if (typeof options === 'string') {
     if (options === '') process.stdout.write(IMPORT_USAGE);
-    else complain('cartwheel import', `${options}\n\n${IMPORT_USAGE.trimEnd()}`);
+    else warn(`${options}\n\n${IMPORT_USAGE.trimEnd()}`);
     return options === '' ? 0 : 1;
   }
   let client: NodeClient | undefined;
   try {
-    const { size } = await stat(options.file);
-    if (options.checksOnly || !options.takesDamaged) {
-      const { keys, libraries } = await check(options.file, size);
-      if (options.checksOnly) {
-        process.stdout.write(`libraries of functions: ${countText(libraries)}\nkeys: ${countText(keys)}\n`);
-        return 0;
-      }
-    }
-    client = await NodeClient.open(options.address);
-    return await importFile(options, size, client);
+    if (options.checksOnly || !options.takesDamaged) await check(options);
+    if (options.checksOnly) return 0;
+    client = await NodeClient.open(options.address, undefined, options.timeoutMs);
+    return await importFile(options, client);
   } catch (error) {
-    complain('cartwheel import', messageOf(error));
+    warn(messageOf(error));
     return 1;
   } finally {
     client?.close();
   }
 }
 
-/** Reads the whole file, and counts what is in it. Rejects if it is damaged. */
-async function check(file: string, size: number): Promise<{ readonly keys: number; readonly libraries: number }> {
+/** Reads the whole file, and rejects if it is damaged. With `--check` it prints what the file holds. */
+async function check({ file, checksOnly }: FileOptions): Promise<void> {
   const parser = new FileParser(true);
-  const progress = new ProgressLine(process.stderr);
   const counts = { keys: 0, libraries: 0 };
-  const count = (entries: readonly FileEntry[]): void => {
-    for (const { kind } of entries) counts[kind === 'library' ? 'libraries' : 'keys']++;
-  };
-  let read = 0;
+  const count = ({ kind }: FileEntry): void => void counts[kind === 'library' ? 'libraries' : 'keys']++;
   try {
-    for await (const chunk of createReadStream(file, { highWaterMark: CHUNK_BYTES })) {
-      count(parser.push(chunk));
-      read += chunk.length;
-      progress.show(read / size, 'checked');
-    }
-    count(parser.last());
-    parser.end();
-    return { ...counts, keys: counts.keys + parser.counted };
+    await readEntries(file, parser, count, () => 'checked');
   } catch (error) {
     if (!(error instanceof UnreadableFile)) throw error;
-    throw new Error(`${file}: ${error.message}. Nothing was written (--damaged imports what stands before the damage)`);
-  } finally {
-    progress.end();
+    throw new Error(`${file}: ${error.message}. Nothing was written (--damaged imports the readable part)`);
   }
+  if (!checksOnly) return;
+  warnAbout(file, parser);
+  print('libraries of functions', counts.libraries);
+  print('keys', counts.keys + parser.counted);
 }
 
-async function importFile({ file, replaces }: FileOptions, size: number, client: NodeClient): Promise<number> {
+/** Prints the caveats of a file that was read to its end. */
+function warnAbout(file: string, { isVerified, isAofBase }: FileParser): void {
+  if (!isVerified) warn(`${file} has no checksum, so damage inside its keys and values can not be detected`);
+  if (isAofBase)
+    warn(`${file} is the base of an append-only directory, and lacks the later writes in the .incr.aof files`);
+}
+
+async function importFile({ file, replaces, listsAll }: FileOptions, client: NodeClient): Promise<number> {
+  const report = new KeyReport(warn, listsAll);
   const keys = new KeyImport(client, replaces);
+  keys.onRefused = (entry, reason) =>
+    report.add(entry.kind === 'library' ? undefined : entry.db, nameOf(entry), reason);
+  const { counts } = keys;
   const parser = new FileParser();
-  const progress = new ProgressLine(process.stderr);
-  let read = 0;
-  let failure: unknown;
-  try {
-    const take = async (entries: readonly FileEntry[], bytes: number): Promise<void> => {
-      for (let at = 0; at < entries.length; at++) {
-        await keys.take(entries[at]);
-        if (at % SHOWN_EVERY > 0) continue;
-        const { written, kept } = keys.counts;
-        progress.show((read + (bytes * at) / entries.length) / size, `${countText(written + kept)} keys`);
-      }
-      read += bytes;
-    };
-    for await (const chunk of createReadStream(file, { highWaterMark: CHUNK_BYTES })) {
-      await take(parser.push(chunk), chunk.length);
-    }
-    await take(parser.last(), 0);
-    parser.end();
-  } catch (error) {
-    failure = error;
+  const watch = await DatabaseWatch.begin(client);
+  const failures: unknown[] = [];
+  const fail = (error: unknown): void => void failures.push(error);
+  const status = (): string => `${countText(counts.written + counts.kept)} keys`;
+  await readEntries(file, parser, (entry) => keys.take(entry), status).catch(fail);
+  // Entries that were read before a failure are still written.
+  await keys.end().catch(fail);
+  for (const [name, text] of COUNT_TEXTS) if (counts[name] > 0 || name === 'written') print(text, counts[name]);
+  if (failures.length > 0) {
+    report.end();
+    warn(`${file}: ${failureText(failures[0], parser)}`);
+    return 1;
   }
-  // What stands before damage in the file is written.
-  await keys.end().catch((error: unknown) => {
-    failure ??= error;
-  });
-  progress.end();
-  for (const [name, text] of COUNT_TEXTS) {
-    if (keys.counts[name] > 0 || name === 'written') process.stdout.write(`${text}: ${countText(keys.counts[name])}\n`);
+  warnAbout(file, parser);
+  const change = await watch.change();
+  if (change !== undefined) warn(`${change} during the import: run it again`);
+  if (change !== undefined || watch.refusal !== undefined || (await mayEvict(client))) {
+    let missing = 0;
+    await findMissing(file, client, ({ db, name }) => {
+      missing++;
+      report.add(db, name, 'it is missing after the import');
+    });
+    if (missing > 0) print('keys missing after the import (refused, evicted at maxmemory, or deleted)', missing);
   }
-  for (const example of keys.examples) complain('cartwheel import', example);
-  if (failure !== undefined) complain('cartwheel import', `${file}: ${messageOf(failure)}`);
-  return failure === undefined && keys.isComplete ? 0 : 1;
+  report.end();
+  if (keys.usedDatabases.length > 0) {
+    const databases = keys.usedDatabases.join(', ');
+    process.stdout.write(`databases that had keys before, of which those not in the file stay: ${databases}\n`);
+  }
+  return report.count === 0 && change === undefined ? 0 : 1;
+}
+
+function failureText(error: unknown, { isVerified }: FileParser): string {
+  if (!(error instanceof UnreadableFile))
+    return `${messageOf(error)}. The import is incomplete: run it again to resume`;
+  if (isVerified) return `${error.message}. Only the RDB part was imported`;
+  return `${error.message}. Keys and values that were written may be damaged too: no checksum confirms them`;
 }

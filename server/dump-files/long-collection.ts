@@ -1,6 +1,6 @@
 /**
- * Writes a long collection of a file step by step, so that its node serves others meanwhile. Until all of it is there, the key has a time to
- * live: if this program is stopped on the way, no half of a collection stays.
+ * Writes a large collection in steps, so that its node keeps serving other clients. Until it is complete the key has a provisional TTL. So an
+ * interrupted import leaves no partial collection for long, and a key that was deleted or evicted between two steps is noticed.
  */
 import type { CollectionType } from '../../cluster/version/collection.js';
 import type { FileKey } from '../rdb/file-parser.js';
@@ -18,9 +18,12 @@ type Step = Pick<RdbValue, 'words' | 'expiriesMs'>;
 const LONG_BYTES = 128 * 1024;
 const STEP_WORDS = 2000;
 const STEP_BYTES = 256 * 1024;
-/** How long a part may stay, and when its time to live is set anew. */
+/** The provisional TTL, and the remainder at which it is renewed. */
 const PART_MS = 600_000;
 const PART_AGAIN_MS = PART_MS / 2;
+/** The milliseconds of every provisional expiry, by which a later import recognises it. */
+const PART_MARK_MS = 373;
+const CHANGED = 'it was deleted, evicted or changed while it was written';
 
 const ADDING: Readonly<Record<StepType, string>> = {
   list: 'RPUSH',
@@ -33,6 +36,15 @@ const ADDING: Readonly<Record<StepType, string>> = {
 /** Whether a value of a file goes in steps. */
 export function isLongCollection(key: FileKey): boolean {
   return key.value.length >= LONG_BYTES && !['string', 'stream'].includes(typeOf(key));
+}
+
+/** Whether this can be the provisional expiry of a partial collection. */
+export function isPartialExpiry(expiryMs: number): boolean {
+  return expiryMs % 1000 === PART_MARK_MS && expiryMs <= partialExpiry();
+}
+
+function partialExpiry(): number {
+  return Math.floor((Date.now() + PART_MS) / 1000) * 1000 + PART_MARK_MS;
 }
 
 export class LongCollection {
@@ -64,14 +76,19 @@ export class LongCollection {
       return this.#refused(new Error(`its value is damaged: ${error.message}`));
     }
     // All of its fields have expired.
-    if (this.#written === 0) return null;
+    if (this.#written === 0) return replaces ? this.#ask('DEL', name) : null;
+    // A step after a deletion creates the key again, without the provisional TTL.
+    if (!(await this.#isPart())) return new Error(CHANGED);
+    if (this.#type === 'list' && (await this.#ask('LLEN', name)) !== this.#written) {
+      return this.#refused(new Error(CHANGED));
+    }
     const reply = await this.#ask(...(expiryMs === 0 ? ['PERSIST', name] : ['PEXPIREAT', name, `${expiryMs}`]));
     const isGone = reply === 0 && (await this.#ask('EXISTS', name)) === 0;
-    return isGone ? new Error('it was deleted while it was written') : reply;
+    return isGone ? new Error(CHANGED) : reply;
   }
 
   #begin(words: readonly Buffer[], replaces: boolean): Promise<NodeReply> {
-    this.#partUntilMs = Date.now() + PART_MS;
+    this.#partUntilMs = partialExpiry();
     const payload = dumped({ type: this.#type, words });
     const restore = ['RESTORE', this.#key.name, `${this.#partUntilMs}`, payload, 'ABSTTL'];
     return patiently(async (mayBeDone) => {
@@ -83,7 +100,8 @@ export class LongCollection {
   async #add(words: readonly Buffer[]): Promise<NodeReply> {
     const { name } = this.#key;
     if (this.#partUntilMs - Date.now() < PART_AGAIN_MS) {
-      this.#partUntilMs = Date.now() + PART_MS;
+      if (!(await this.#isPart())) return new Error(CHANGED);
+      this.#partUntilMs = partialExpiry();
       const reply = await this.#ask('PEXPIREAT', name, `${this.#partUntilMs}`);
       if (reply instanceof Error) return reply;
     }
@@ -164,6 +182,7 @@ function scored(words: readonly Buffer[]): (Buffer | string)[] {
   return words.flatMap((word, at) => {
     if (at % 2 === 0) return [];
     const score = word.readDoubleLE();
-    return [Number.isFinite(score) ? `${score}` : score > 0 ? 'inf' : '-inf', words[at - 1] as Buffer];
+    const text = Object.is(score, -0) ? '-0' : `${score}`.replace('Infinity', 'inf');
+    return [text, words[at - 1] as Buffer];
   });
 }

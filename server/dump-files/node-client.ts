@@ -9,6 +9,7 @@ import type { NodeAddress } from '../status/connection-options.js';
 const FRAME_BYTES_MAX = 16;
 /** For so few bytes a loop is faster than a call into Node. */
 const LOOPED_BYTES_MAX = 48;
+const TIMEOUT_TICKS = 10;
 const CR = 13;
 const LF = 10;
 
@@ -58,12 +59,20 @@ export class NodeClient {
     socket.on('close', () => this.#fail('has closed the connection'));
   }
 
-  /** Rejects if the node can't be reached, or refuses the login. `signal` closes the connection, now or later. */
-  static async open({ host, port, credentials, tls }: NodeAddress, signal?: AbortSignal): Promise<NodeClient> {
+  /**
+   * Rejects if the node can't be reached, or refuses the login. `signal` closes the connection, now or later.
+   * With `timeoutMs` the connection fails when the node is silent for that long while requests are in flight.
+   */
+  static async open(
+    { host, port, credentials, tls }: NodeAddress,
+    signal?: AbortSignal,
+    timeoutMs?: number,
+  ): Promise<NodeClient> {
     const socket = tls === undefined ? connect({ host, port }) : connectSecurely({ ...tls, host, port });
     // Many commands at once leave in several packets. The last one must not wait until the node has confirmed the others.
     socket.setNoDelay();
     const client = new NodeClient(socket, `${host}:${port}`);
+    if (timeoutMs !== undefined) client.#failIfSilent(timeoutMs);
     signal?.addEventListener('abort', () => client.close(), { once: true });
     const reply = await (credentials === undefined
       ? client.ask('PING')
@@ -117,6 +126,19 @@ export class NodeClient {
   close(): void {
     this.#fault ??= new Error(`the connection to ${this.#address} was closed`);
     this.#socket.destroy();
+  }
+
+  /** Counts ticks instead of time, so that a pause of this process is not blamed on the node. */
+  #failIfSilent(timeoutMs: number): void {
+    let silentTicks = 0;
+    const timer = setInterval(() => {
+      silentTicks = this.#waiting.length === 0 ? 0 : silentTicks + 1;
+      if (silentTicks > TIMEOUT_TICKS) this.#fail(`has not replied for ${timeoutMs / 1000} s`);
+    }, timeoutMs / TIMEOUT_TICKS).unref();
+    this.#socket.on('data', () => {
+      silentTicks = 0;
+    });
+    this.#socket.on('close', () => clearInterval(timer));
   }
 
   #fail(reason: string): void {

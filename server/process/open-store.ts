@@ -32,6 +32,8 @@ export function openStore(config: Config, lost: () => void): OpeningStore {
   makeFolder(config.dir, 'dir');
   const folder = join(config.dir, STORE_FOLDER);
   refuseForeign([config.dir, folder, join(folder, LOCK_FILE)]);
+  // RocksDB would create the folder too, but does not sync its name.
+  makeFolder(folder, 'dir');
   const log = openProcessLog(config);
   const inVain = withoutEffect(config.foreign);
   if (inVain !== undefined) log.warn({}, inVain);

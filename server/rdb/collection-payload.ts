@@ -6,7 +6,7 @@ import { ARRAY_FORM, arrayHeader, writeArrayElement } from './array-value.js';
 import { sealing } from './payload.js';
 import { PayloadWriter } from './payload-writer.js';
 import { encodeLength } from './rdb-writer.js';
-import { writeStream } from './stream-value.js';
+import { STREAM_FORMS, type StreamFormat, writeStream } from './stream-writer.js';
 import { WRITTEN_TYPES } from './value-types.js';
 
 /** Elements may be long: after so many bytes others have their turn too. */
@@ -50,7 +50,8 @@ export function* elementsPayload(type: keyof typeof WRITERS, elements: Iterable<
   return yield* sealing([first, encodeLength(count), ...to.pieces]);
 }
 
-/** As `elementsPayload`. */
-export function* streamPayload(stream: Stream): Work<readonly Buffer[]> {
-  return yield* sealing([Buffer.of(WRITTEN_TYPES.stream), ...(yield* writeStream(stream))]);
+/** As `elementsPayload`. Idempotency records that have expired at `nowMs` are omitted. */
+export function* streamPayload(stream: Stream, format: StreamFormat = 'redis70', nowMs = 0): Work<readonly Buffer[]> {
+  const form = STREAM_FORMS[format];
+  return yield* sealing([Buffer.of(form.type), ...(yield* writeStream(stream, form, nowMs))], form.version);
 }

@@ -28,7 +28,13 @@ export interface FileKey extends ValueForm {
   /** Absolute, ms; 0: never. */
   readonly expiryMs: number;
   /** Strings that were written concurrently with the value, the newest first. */
-  readonly siblings?: readonly Buffer[];
+  readonly siblings?: readonly Sibling[];
+}
+
+export interface Sibling {
+  readonly value: Buffer;
+  /** Absolute, ms; 0: never. */
+  readonly expiryMs: number;
 }
 
 /** A key whose value is of a type that there is not here. */
@@ -45,13 +51,21 @@ export type FileEntry = FileKey | ForeignKey | { readonly kind: 'library'; reado
 /** The name of notes that an export writes before a key, one for each further sibling. Redis skips notes that it does not know. */
 export const SIBLING_NOTE = 'cartwheel-sibling';
 
+/** Follows such a note with the sibling's expiry in decimal. Older files lack it, and their siblings expire with the key. */
+export const SIBLING_EXPIRY_NOTE = 'cartwheel-sibling-expiry';
+/** Redis sets this note to 1 in the first file of an append-only directory. */
+const AOF_BASE_NOTE = 'aof-base';
+/** `redis-cli --rdb -` leaves the end mark of a diskless transfer after the checksum. */
+const END_MARK = /^[0-9a-f]{40}$/;
+const END_MARK_BYTES = 40;
+
 const HEADER = /^(?:REDIS(\d{4})|VALKEY(\d{3}))$/;
 const HEADER_BYTES = 9;
 /** Longer ones could not be sent, and a damaged length must not fill the memory. */
 const VALUE_BYTES_MAX = 2 ** 30;
 const CRC_BYTES = 8;
 const CRC_SINCE_VERSION = 5;
-const NO_SIBLINGS: readonly Buffer[] = [];
+const NO_SIBLINGS: readonly { readonly value: Buffer; readonly expiryMs?: number }[] = [];
 const NO_CRC = Buffer.alloc(CRC_BYTES);
 
 /** Valkey and Redis mean different things by it. */
@@ -69,6 +83,7 @@ const EXPIRY_S = 253;
 const DATABASE = 254;
 const END = 255;
 const MS_A_SECOND = 1000;
+const AOF_ADVICE = 'Load it in redis-server, run SAVE there, and import the dump.rdb';
 
 /** The message says what is wrong, and where in the file. */
 export class UnreadableFile extends Error {}
@@ -78,6 +93,10 @@ export class FileParser {
   counted = 0;
   /** The database selected in the replication stream that follows the file. A replica sends no `SELECT` for it. */
   streamDb = 0;
+  /** Whether the end of the file was reached, and its checksum was present and right. */
+  isVerified = false;
+  /** Whether the file is the base of an append-only directory, whose other files hold later writes. */
+  isAofBase = false;
   readonly #onlyCounts: boolean;
   #parts: Buffer[] = [];
   #held = 0;
@@ -101,7 +120,8 @@ export class FileParser {
   /** Returns what is complete with these further bytes. Values are slices. Throws `UnreadableFile` behind what is in order. */
   push(chunk: Buffer): FileEntry[] {
     if (this.#fault !== undefined) throw this.#fault;
-    this.#parts.push(chunk);
+    // Content after the RDB part can be of any size, and only its first bytes are needed.
+    if (!this.#hasEnded || this.#held <= END_MARK_BYTES) this.#parts.push(chunk);
     this.#held += chunk.length;
     if (this.#held < this.#wanted || this.#hasEnded) return [];
     const bytes = this.#parts.length === 1 ? chunk : Buffer.concat(this.#parts);
@@ -137,15 +157,23 @@ export class FileParser {
     return this.push(Buffer.alloc(0));
   }
 
-  /** Throws `UnreadableFile` if something is missing at the end. */
+  /** Throws `UnreadableFile` if the file is truncated, or goes on after the RDB part. */
   end(): void {
     if (this.#fault !== undefined) throw this.#fault;
     if (this.#version === 0) throw unreadable('this is no RDB file: it is too short', 0);
     if (!this.#hasEnded) throw unreadable('the file is cut off in the middle of what begins here', this.#position);
+    const tail = Buffer.concat(this.#parts).toString('latin1', 0, END_MARK_BYTES + 1);
+    if (tail === '' || END_MARK.test(tail)) return;
+    const what = /^[*#]/.test(tail) ? `commands: this is an append-only file. ${AOF_ADVICE}` : 'unknown content';
+    throw unreadable(`the RDB part ends here, and is followed by ${this.#held} bytes of ${what}`, this.#position);
   }
 
   #readHeader(reader: RdbReader): undefined {
-    const [, ofRedis, ofValkey] = HEADER.exec(reader.take(HEADER_BYTES).toString('latin1')) ?? [];
+    const header = reader.take(HEADER_BYTES).toString('latin1');
+    if (/^(?:\*\d+\r\n\$|#TS:|file )/.test(header)) {
+      throw unreadable(`this is no RDB file, but an append-only file or its manifest. ${AOF_ADVICE}`, 0);
+    }
+    const [, ofRedis, ofValkey] = HEADER.exec(header) ?? [];
     const version = Number(ofRedis ?? ofValkey ?? 0);
     if (version === 0 || isOfValkey({ version }) !== (ofValkey !== undefined)) {
       throw unreadable('this is no RDB file: it does not begin with REDIS or VALKEY and a version', 0);
@@ -176,22 +204,17 @@ export class FileParser {
       case FREQUENCY:
         reader.byte();
         return undefined;
-      case NOTE: {
-        const name = reader.string().toString('latin1');
-        if (name === SIBLING_NOTE) this.#siblings = [...this.#siblings, reader.string()];
-        else if (name === 'repl-stream-db') this.streamDb = Number(reader.string());
-        else reader.skipString();
-        return undefined;
-      }
+      case NOTE:
+        return this.#readNote(reader);
       case SIZES:
         reader.length();
         reader.length();
         return undefined;
       case EXPIRY_MS:
-        this.#expiryMs = Number(reader.take(8).readBigInt64LE());
+        this.#expiryMs = Math.max(1, Number(reader.take(8).readBigInt64LE()));
         return undefined;
       case EXPIRY_S:
-        this.#expiryMs = reader.take(4).readInt32LE() * MS_A_SECOND;
+        this.#expiryMs = Math.max(1, reader.take(4).readInt32LE() * MS_A_SECOND);
         return undefined;
       case DATABASE:
         this.#db = reader.length();
@@ -214,7 +237,27 @@ export class FileParser {
     if (other !== undefined) return other;
     const value = reader.bytes.subarray(start, reader.at);
     const key: FileKey = { kind: 'key', db: this.#db, name, type: code, version: form.version, value, expiryMs };
-    return siblings.length === 0 || code !== WRITTEN_TYPES.string ? key : { ...key, siblings };
+    if (siblings.length === 0 || code !== WRITTEN_TYPES.string) return key;
+    return { ...key, siblings: siblings.map((sibling) => ({ expiryMs, ...sibling })) };
+  }
+
+  #readNote(reader: RdbReader): undefined {
+    const name = reader.string().toString('latin1');
+    const last = this.#siblings.at(-1);
+    if (name === SIBLING_NOTE) {
+      this.#siblings = [...this.#siblings, { value: reader.string() }];
+    } else if (name === SIBLING_EXPIRY_NOTE && last !== undefined) {
+      const expiryMs = Number(reader.string().toString('latin1'));
+      if (!Number.isSafeInteger(expiryMs) || expiryMs < 0)
+        throw new MalformedData('the expiry of a sibling is invalid');
+      this.#siblings = [...this.#siblings.slice(0, -1), { value: last.value, expiryMs }];
+    } else if (name === 'repl-stream-db') {
+      this.streamDb = Number(reader.string());
+    } else if (name === AOF_BASE_NOTE) {
+      this.isAofBase = reader.string().toString('latin1') === '1';
+    } else {
+      reader.skipString();
+    }
   }
 
   #count(reader: RdbReader, form: ValueForm): undefined {
@@ -234,6 +277,7 @@ export class FileParser {
       if (!isRight) {
         throw unreadable('the checksum of the whole file is wrong: something in it was damaged', this.#position + end);
       }
+      this.isVerified = !said.equals(NO_CRC);
     }
     this.#hasEnded = true;
   }

@@ -1,5 +1,5 @@
 /**
- * Streams in RDB files. Each version has what is in brackets with its number or a smaller one. Redis 7.0 writes the second.
+ * Reads streams in RDB files. Each version has what is in brackets with its number or a smaller one. Redis 7.0 writes the second.
  *
  * ```
  *   nodes | (first id 16 bytes, as a string | entries, as a string: stream-nodes.ts) …
@@ -17,16 +17,14 @@ import { randomBytes } from 'node:crypto';
 import { readActor } from '../../cluster/version/actor.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { Writing } from '../collections/key-type.js';
-import { type Consumer, deliveries, type Pending } from '../collections/pending-entry.js';
-import { Ranked } from '../collections/ranked.js';
+import type { Pending } from '../collections/pending-entry.js';
+import type { Insertion } from '../collections/producers.js';
 import { Stream } from '../collections/stream.js';
 import type { Group } from '../collections/stream-group.js';
 import { idOf, partsOf } from '../collections/stream-id.js';
-import { eachOf, ITEMS_A_STEP, type Work } from '../collections/work.js';
-import { PayloadWriter } from './payload-writer.js';
+import { ITEMS_A_STEP, type Work } from '../collections/work.js';
 import { MalformedData, type RdbReader } from './rdb-reader.js';
-import { encodeLength, longLength } from './rdb-writer.js';
-import { nodeEntries, nodesOf } from './stream-nodes.js';
+import { nodeEntries } from './stream-nodes.js';
 import { isOfValkey, SHARED_TYPES_MAX, type ValueForm } from './value-form.js';
 
 /** From version 1 on. */
@@ -35,9 +33,10 @@ const ID_BYTES = 16;
 const TIME_BYTES = 8;
 /** When a consumer was active that was never given anything, as `readTime` reads it. */
 const NEVER = Number.MAX_SAFE_INTEGER;
-const UNKNOWN = 2n ** 64n - 1n;
-/** So many nodes of up to a hundred entries are written or read before others have their turn. */
-const NODES_A_STEP = 2;
+/** In place of the number of entries that a group has read. */
+export const UNKNOWN: bigint = 2n ** 64n - 1n;
+/** Nodes of up to a hundred entries that are written or read between two yields. */
+export const NODES_A_STEP: number = 2;
 
 /** A stream of these elements, which belongs to no key. */
 export function streamOf(elements: Iterable<Pick<Element, 'name' | 'value'>>): Stream {
@@ -47,24 +46,6 @@ export function streamOf(elements: Iterable<Pick<Element, 'name' | 'value'>>): S
     Array.from(elements, ({ name, value }) => ({ name, value, dot, expiryMs: 0 })),
     writing,
   );
-}
-
-/** In pieces that follow each other. */
-export function* writeStream(stream: Stream): Work<readonly Buffer[]> {
-  const to = new PayloadWriter();
-  let nodes = 0;
-  for (const { id, packed } of nodesOf(stream)) {
-    to.text(id);
-    to.string(packed);
-    if (++nodes % NODES_A_STEP === 0) yield;
-  }
-  to.length(stream.length);
-  for (const id of [stream.lastId, stream.firstId, stream.deletedId]) to.raw(idParts(id));
-  to.raw(longLength(BigInt(stream.added)));
-  const groups = stream.groups();
-  to.length(groups.length);
-  for (const group of groups) yield* writeGroup(to, group);
-  return [encodeLength(nodes), ...to.pieces];
 }
 
 /** The version of a stream, or 0: the value is none. */
@@ -136,13 +117,16 @@ function* readGroup(reader: RdbReader, stream: Stream, version: number): Work<vo
 
 function readProducers(reader: RdbReader, stream: Stream): void {
   stream.producers.settings = { durationSeconds: reader.length(), namesMax: reader.length() };
+  const records: (Insertion & { readonly id: string })[] = [];
   for (let producers = reader.length(); producers > 0; producers--) {
     const producer = reader.string().toString('latin1');
     for (let left = reader.length(); left > 0; left--) {
-      const name = reader.string().toString('latin1');
-      const id = readId(reader);
-      stream.named({ producer, name }, id, Number(partsOf(id)[0]));
+      records.push({ producer, name: reader.string().toString('latin1'), id: readId(reader) });
     }
+  }
+  // Adding a record evicts older ones, so they are added in their original order.
+  for (const { id, ...insertion } of records.sort((a, b) => (a.id < b.id ? -1 : 1))) {
+    stream.named(insertion, id, Number(partsOf(id)[0]));
   }
   stream.setNamings(Number(reader.long()), Number(reader.long()));
 }
@@ -184,55 +168,15 @@ function skipLengths(reader: RdbReader, count: number): void {
   for (let left = count; left > 0; left--) reader.length();
 }
 
-function* writeGroup(to: PayloadWriter, group: Group): Work<void> {
-  const { entriesRead } = group;
-  const consumers = owners(group);
-  to.text(group.name);
-  to.raw(idParts(group.lastId));
-  to.raw(longLength(entriesRead === undefined ? UNKNOWN : BigInt(entriesRead)));
-  to.length(group.pending.size);
-  yield* eachOf(group.pending, ({ id, consumer, deliveredMs, count }) => {
-    to.raw(Buffer.from(id, 'latin1'));
-    to.raw(time(consumer ? deliveredMs : 0));
-    to.raw(longLength(deliveries(count)));
-  });
-  to.length(consumers.length);
-  for (const { name, seenMs, pending } of consumers) {
-    to.text(name);
-    to.raw(time(seenMs));
-    to.length(pending.size);
-    yield* eachOf(pending, ({ id }) => to.raw(Buffer.from(id, 'latin1')));
-  }
-}
-
-/** The consumers of a group. What nobody has belongs to one without a name: Redis 7.0 refuses an entry that nobody has. */
-function owners(group: Group): readonly Pick<Consumer, 'name' | 'seenMs' | 'pending'>[] {
-  const consumers = group.consumers();
-  if (group.delivered.released === 0) return consumers;
-  const others = consumers.filter(({ name }) => name !== '');
-  const pending = new Ranked([...group.pending].filter(({ consumer }) => (consumer?.name ?? '') === ''));
-  return [{ name: '', seenMs: group.consumer('')?.seenMs ?? 0, pending }, ...others];
-}
-
 /** Nobody else has the same name, so no group takes these entries for others. */
 function newWriting(): Writing {
   const dot = { actor: readActor(randomBytes(8), 0), counter: 1 };
   return new Writing(() => dot);
 }
 
-function time(ms: number): Buffer {
-  const bytes = Buffer.allocUnsafe(8);
-  bytes.writeBigUInt64LE(BigInt(ms));
-  return bytes;
-}
-
 /** Any eight bytes can stand there. */
 function readTime(reader: RdbReader): number {
   return Math.min(Number(reader.take(8).readBigUInt64LE()), Number.MAX_SAFE_INTEGER);
-}
-
-function idParts(id: string): Buffer {
-  return Buffer.concat(partsOf(id).map(longLength));
 }
 
 function readId(reader: RdbReader): string {

@@ -9,12 +9,14 @@
  *   22   count | (field | value | expiry i64; -1: never) …                                Valkey from 9.0 on
  * ```
  */
+import type { Element } from '../../cluster/version/collection.js';
 import { listpackElements } from './packed.js';
+import type { PayloadWriter } from './payload-writer.js';
 import { MalformedData, type RdbReader } from './rdb-reader.js';
-import { encodeLength, encodeString, longLength } from './rdb-writer.js';
+import { encodeLength, longLength } from './rdb-writer.js';
 import { isOfValkey, type ValueForm } from './value-form.js';
 
-export interface TimedField {
+interface TimedField {
   readonly name: Buffer;
   readonly value: Buffer;
   /** Absolute, ms; 0: never. */
@@ -34,7 +36,7 @@ const SHAPES: ReadonlyMap<number, Shape> = new Map([
   [25, { hasLowest: true, isPacked: true }],
 ]);
 const VALKEY_HASH = 22;
-/** The type of `encodeTimedHash`, and since which version of the format there is one. */
+/** The type that is written, and the first RDB version that has it. */
 export const TIMED_HASH: ValueForm = { type: 24, version: 12 };
 const TIME_BYTES = 8;
 /** Redis has no later ones either. */
@@ -82,23 +84,17 @@ export function skipTimedHash(reader: RdbReader, form: ValueForm): void {
   }
 }
 
-/** At least one field expires. */
-export function encodeTimedHash(fields: readonly TimedField[]): Buffer[] {
-  const lowestMs = fields.reduce(
-    (least, { expiryMs }) => (expiryMs === 0 ? least : Math.min(least, expiryMs)),
-    EXPIRY_MS_MAX,
-  );
+/** The type byte and header of a hash whose first field to expire does so at `lowestMs`. */
+export function timedHashHeader(count: number, lowestMs: number): Buffer[] {
   const lowest = Buffer.alloc(TIME_BYTES);
   lowest.writeBigUInt64LE(BigInt(lowestMs));
-  const parts = [lowest, encodeLength(fields.length)];
-  for (const { name, value, expiryMs } of fields) {
-    parts.push(
-      longLength(BigInt(expiryMs === 0 ? 0 : expiryMs - lowestMs + 1)),
-      ...encodeString(name),
-      ...encodeString(value),
-    );
-  }
-  return parts;
+  return [Buffer.of(TIMED_HASH.type), lowest, encodeLength(count)];
+}
+
+export function writeTimedField(to: PayloadWriter, { name, value, expiryMs }: Element, lowestMs: number): void {
+  to.raw(longLength(BigInt(expiryMs === 0 ? 0 : expiryMs - lowestMs + 1)));
+  to.text(name);
+  to.string(value);
 }
 
 function triplets(elements: readonly Buffer[]): TimedField[] {

@@ -123,6 +123,11 @@ export const allowedDifferences: readonly AllowedDifference[] = [
     even: (answer) => answer.replace(/(rank\r\n):-?3\r\n/, '$1:arity\r\n'),
   },
   {
+    reason: '`DUMP key VERSION n` makes the arity of DUMP -2',
+    when: /^COMMAND INFO dump$/i,
+    even: (answer) => answer.replace(/(dump\r\n):-?2\r\n/, '$1:arity\r\n'),
+  },
+  {
     reason: '`REPLICAOF host port MERGE` makes its arity -3',
     when: /^COMMAND INFO (?:replicaof|slaveof)$/i,
     even: (answer) => answer.replace(/(of\r\n):-?3\r\n/, '$1:arity\r\n'),

@@ -8,6 +8,7 @@ import { NodeClient } from '../../server/dump-files/node-client.js';
 import { FileParser, UnreadableFile } from '../../server/rdb/file-parser.js';
 import { sealed, unsealed } from '../../server/rdb/payload.js';
 import { restored } from '../../server/rdb/value-payload.js';
+import { RDB_VERSION } from '../../server/rdb/versioned-payload.js';
 import { LiveServer } from '../unit/commands/live-server.js';
 import { RawConnection } from './raw-connection.js';
 import { MODELS, type ModelName } from './recorded/recorded-family.js';
@@ -28,7 +29,7 @@ for (const model of MODELS) {
     const client = await emptied();
     t.teardown(() => client.close());
     const keys = await imported(client, file);
-    t.true(keys.isComplete);
+    t.is(keys.counts.refused + keys.counts.librariesRefused, 0);
     const { written, libraries, ofModules } = keys.counts;
     const foreign = model === 'redis' ? 1 : 0;
     t.deepEqual([libraries, ofModules], [1, foreign]);
@@ -44,7 +45,7 @@ for (const model of MODELS) {
     t.teardown(() => client.close());
     const { written } = (await imported(client, file)).counts;
     const pieces: Buffer[] = [];
-    const keys = new KeyExport(client, async (bytes) => void pieces.push(bytes), true);
+    const keys = new KeyExport(client, async (bytes) => void pieces.push(bytes), RDB_VERSION.redis88);
     await keys.run(() => undefined);
     t.is(keys.written, written);
     const again = await emptied();

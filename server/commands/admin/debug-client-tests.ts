@@ -127,7 +127,7 @@ export function object(call: Call) {
     if (shown === undefined) return refuse(server, slot, 'ERR no such key');
     const idleS = idleSeconds(server, shown);
     const lru = (Math.trunc(server.clock.nowMs() / MS_A_SECOND) - idleS) % LRU_CLOCK_TURN_S;
-    const serialized = dumpedValue(shown).length - PAYLOAD_FRAME_BYTES;
+    const serialized = dumpedValue(shown, server.clock.nowMs()).length - PAYLOAD_FRAME_BYTES;
     const encoding = encodingOf(shown, server.config.foreign);
     slot.out.simple(
       `Value at:0x0 refcount:${referencesTo(shown)} encoding:${encoding} serializedlength:${serialized} lru:${lru} lru_seconds_idle:${idleS}`,

@@ -64,6 +64,17 @@ function versions(call: Call): void {
   });
 }
 
+/** Replies `[swap stamp, [flush stamp of each database, …]]`. */
+function databases({ server, slot }: Call): void {
+  const known = server.node.databases;
+  const count = server.config.databases;
+  slot.out.array(2);
+  slot.out.bulkText(`${known.swapStamp}`);
+  slot.out.array(count);
+  for (let db = 0; db < count; db++) slot.out.bulkText(`${known.flushedUpTo(known.stored(db))}`);
+  slot.complete();
+}
+
 function hints({ server, slot }: Call): void {
   const { node } = server;
   const members = membersOf(server);
@@ -158,6 +169,16 @@ const KEY: Pick<CommandRow, 'keys' | 'arguments'> = {
 };
 
 const subcommands: readonly CommandRow[] = [
+  {
+    ...COMMON,
+    name: 'databases',
+    arity: 2,
+    flags: ['readonly', 'noscript', 'no_multi'],
+    complexity: 'O(N) where N is the number of databases',
+    summary: 'Returns stamps that change with each swap and with each flush of a database',
+    tips: ['nondeterministic_output'],
+    run: databases,
+  },
   {
     ...COMMON,
     name: 'empty',

@@ -25,12 +25,12 @@ export function readDumped(
     if (answer?.[0] === DUMPED) return done(undefined, decodeDumped(keptOf(answer)), object);
     // A node of an earlier release answers with all elements.
     const stored = answer ? { value: answer, isCollection: true } : shownOf(server, address, readable(server, object));
-    done(failure, stored && dumpedOf(stored), object);
+    done(failure, stored && dumpedOf(stored, server.clock.nowMs()), object);
   });
 }
 
-function dumpedOf(stored: StoredValue): DumpedKey {
-  return { payload: dumpedValue(stored), expiringFields: () => expiringFields(stored) };
+function dumpedOf(stored: StoredValue, nowMs: number): DumpedKey {
+  return { payload: dumpedValue(stored, nowMs), expiringFields: () => expiringFields(stored, nowMs) };
 }
 
 /** Short answers are in memory that is used again. */

@@ -8,6 +8,7 @@ import { NodeClient } from '../../../server/dump-files/node-client.js';
 import { FileParser } from '../../../server/rdb/file-parser.js';
 import { sealed } from '../../../server/rdb/payload.js';
 import { dumped, restored } from '../../../server/rdb/value-payload.js';
+import { RDB_VERSION } from '../../../server/rdb/versioned-payload.js';
 import { bulk, LiveServer } from './live-server.js';
 
 const LONG = 100_000;
@@ -36,11 +37,17 @@ async function fill(client: NodeClient, key: string, count: number): Promise<voi
   }
 }
 
-async function exported(client: NodeClient, isForRedis8: boolean): Promise<readonly [KeyExport, Buffer]> {
+async function exported(client: NodeClient, version: number): Promise<readonly [KeyExport, Buffer, string[]]> {
+  const losses: string[] = [];
   const pieces: Buffer[] = [];
-  const keys = new KeyExport(client, async (bytes) => void pieces.push(bytes), isForRedis8);
+  const keys = new KeyExport(
+    client,
+    async (bytes) => void pieces.push(bytes),
+    version,
+    (_db, name, loss) => losses.push(`${name} ${loss}`),
+  );
   await keys.run(() => undefined);
-  return [keys, Buffer.concat(pieces)];
+  return [keys, Buffer.concat(pieces), losses];
 }
 
 test.serial(
@@ -93,9 +100,9 @@ test.serial('a long array comes back from a file for Redis 8, and a file for 7.0
   await client.ask('ARSEEK', 'long', '77');
   await client.ask('SET', 'text', 'x');
   const payload = await client.ask('DUMP', 'long');
-  const [older] = await exported(client, false);
-  t.deepEqual([older.written, older.arrays, String(older.arrayNames)], [1, 1, 'long']);
-  const [, file] = await exported(client, true);
+  const [older, , losses] = await exported(client, RDB_VERSION.redis70);
+  t.deepEqual([older.written, older.arrays, losses], [1, 1, ['long array']]);
+  const [, file] = await exported(client, RDB_VERSION.redis88);
   await client.ask('FLUSHALL');
   const [keys, parser] = [new KeyImport(client, false), new FileParser()];
   for (const entry of [...parser.push(file), ...parser.last()]) await keys.take(entry);

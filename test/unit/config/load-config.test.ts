@@ -376,7 +376,7 @@ test('a file that can not be read is named', (t) => {
 test('help and version are asked for by the first word', (t) => {
   t.is(asksFor(['--help']), 'help');
   t.is(asksFor(['-v']), 'version');
-  t.is(asksFor(['backup', 'night.rdb']), 'export');
+  t.is(asksFor(['backup', 'night.rdb']), 'backup');
   t.is(asksFor(['restore', 'night.rdb']), 'import');
   t.is(asksFor(['c.conf']), undefined);
   t.is(asksFor([]), undefined);

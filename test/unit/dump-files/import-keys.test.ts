@@ -2,6 +2,7 @@ import test from 'ava';
 import { KeyImport } from '../../../server/dump-files/import-keys.js';
 import type { NodeClient, NodeReply } from '../../../server/dump-files/node-client.js';
 import { encodeString } from '../../../server/rdb/rdb-writer.js';
+import { dumped } from '../../../server/rdb/value-payload.js';
 import { WRITTEN_TYPES } from '../../../server/rdb/value-types.js';
 
 const THERE = new Error('BUSYKEY Target key name already exists.');
@@ -16,6 +17,7 @@ test('a key whose write was in doubt counts as written, and one that was there s
   const asked: string[] = [];
   const client = {
     ask: async (command: string, name: Buffer): Promise<NodeReply> => {
+      if (command === 'DUMP') return [dumped({ type: 'string', words: [Buffer.from('v')] }), 0, [], []];
       if (command !== 'RESTORE') return null;
       asked.push(String(name));
       return replies.get(String(name))?.shift() ?? new Error('ERR it was asked too often');

@@ -7,7 +7,7 @@ import { dumped } from '../../../server/rdb/value-payload.js';
 
 const KEYS = 100;
 const VALUE_BYTES = 256 * 1024;
-const VALUE = dumped({ type: 'string', words: [Buffer.alloc(VALUE_BYTES, 'v')] });
+const VALUE = [dumped({ type: 'string', words: [Buffer.alloc(VALUE_BYTES, 'v')] }), 0, [], []];
 
 function nodeThat(ask: (...words: string[]) => NodeReply | Promise<NodeReply>): NodeClient {
   return { ask: async (...words: string[]) => ask(...words) } as unknown as NodeClient;
@@ -21,8 +21,6 @@ test('of large values an export asks for few at a time', async (t) => {
     if (command === 'SELECT') return argument === '0' ? Buffer.from('OK') : new Error('ERR DB index is out of range');
     if (command === 'DBSIZE') return KEYS;
     if (command === 'SCAN') return [Buffer.from('0'), Array.from({ length: KEYS }, (_, at) => Buffer.from(`k${at}`))];
-    if (command === 'GET') return new Error('WRONGTYPE it is no string');
-    if (command !== 'DUMP') return -1;
     asked.push(++underWay);
     return new Promise((resolve) =>
       setImmediate(() => {
@@ -49,8 +47,6 @@ test('an export waits while nodes are missing', async (t) => {
     if (command === 'SELECT') return argument === '0' ? Buffer.from('OK') : new Error('ERR DB index is out of range');
     if (command === 'DBSIZE') return 1;
     if (command === 'SCAN') return [Buffer.from('0'), [Buffer.from('k')]];
-    if (command === 'GET') return new Error('WRONGTYPE it is no string');
-    if (command !== 'DUMP') return -1;
     const reply = isMissing ? new Error('CLUSTERDOWN too few replicas answered') : VALUE;
     isMissing = false;
     return reply;
@@ -67,6 +63,6 @@ test('an import without one of its libraries is not complete', async (t) => {
   );
   await keys.take({ kind: 'library', code: Buffer.from('#!lua name=lib\nnonsense') });
   await keys.end();
-  t.false(keys.isComplete);
+  t.is(keys.counts.librariesRefused, 1);
   t.deepEqual(keys.examples, ['"#!lua name=lib": ERR Error compiling function: it makes no sense']);
 });
