@@ -1,12 +1,18 @@
 /** Prints findings as they are confirmed, a progress line, and the summary. */
 import { countText } from '../status/amounts.js';
-import type { Paper } from '../status/painter.js';
 import type { Finding } from './recheck.js';
 
 const TERMINAL_PERIOD_MS = 500;
 /** In a log, each progress line stays. */
 const LOG_PERIOD_MS = 5000;
 const ERASE_LINE = '\r\x1b[K';
+
+/** What the report needs of `process.stdout` and `process.stderr`. */
+export interface Output {
+  readonly isTTY?: boolean;
+  readonly columns?: number;
+  write(text: string): unknown;
+}
 
 export class Report {
   /** Keys that the scan of each side has returned. */
@@ -16,12 +22,12 @@ export class Report {
   equalOnRecheck = 0;
   step = 'starting';
   readonly #counts = { different: 0, unverified: 0 };
-  readonly #output: Paper;
-  readonly #progress: Paper;
+  readonly #output: Output;
+  readonly #progress: Output;
   readonly #timer: NodeJS.Timeout;
   #isStopped = false;
 
-  constructor(output: Paper, progress: Paper) {
+  constructor(output: Output, progress: Output) {
     this.#output = output;
     this.#progress = progress;
     this.#timer = setInterval(() => this.#showProgress(), progress.isTTY ? TERMINAL_PERIOD_MS : LOG_PERIOD_MS);

@@ -1,10 +1,9 @@
 /** `cartwheel verify`: compares a Redis with a running cluster, and lists the differences. */
 import { complain } from '../complain.js';
 import { ErrorAtAddress, messageOf } from '../status/connection-options.js';
-import type { Paper } from '../status/painter.js';
 import { Comparison } from './comparison.js';
 import { Dataset } from './dataset.js';
-import { Report } from './report.js';
+import { type Output, Report } from './report.js';
 import { readVerifyOptions, VERIFY_USAGE, type VerifyOptions } from './verify-options.js';
 
 const PROGRAM = 'cartwheel verify';
@@ -36,7 +35,7 @@ export async function runVerify(argv: readonly string[]): Promise<number> {
 }
 
 /** Returns whether both sides are the same. Rejects if the comparison is incomplete. */
-async function verify(options: VerifyOptions, output: Paper, progress: Paper): Promise<boolean> {
+export async function verify(options: VerifyOptions, output: Output, progress: Output): Promise<boolean> {
   const source = await Dataset.open(options.source, options.timeoutMs).catch((error: unknown) => {
     throw new ErrorAtAddress(error);
   });

@@ -15,7 +15,7 @@ const PAGES = [
 ];
 /** These install or start something, need another program, wait for ever, or a node with a file of options. */
 const ELSEWHERE =
-  /\b(?:npm|openssl|prometheus --config|kill|PSUBSCRIBE|REWRITE)\b|cartwheel (?:--port|\/etc)|--watch|--tls|--rdb|cartwheel follow|REPLICAOF|import dump\.rdb/;
+  /\b(?:npm|openssl|prometheus --config|kill|PSUBSCRIBE|REWRITE)\b|cartwheel (?:--port|\/etc)|--watch|--tls|--rdb|cartwheel (?:follow|verify)|REPLICAOF|import dump\.rdb/;
 /** An address that is not of this machine. What names one never runs. */
 const ABROAD = /\b(?!127\.|0\.0\.0\.0)\d{1,3}(?:\.\d{1,3}){3}\b/;
 
