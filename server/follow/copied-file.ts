@@ -1,4 +1,4 @@
-/** Writes the file that a source sends first into the cluster. */
+/** Writes the snapshot that a source sends first into the cluster. */
 import type { KeyImport } from '../dump-files/import-keys.js';
 import { type FileEntry, FileParser } from '../rdb/file-parser.js';
 import type { Share } from './cluster-keys.js';
@@ -6,12 +6,12 @@ import { Unfollowable } from './fault.js';
 import type { Target } from './target.js';
 import type { PlacedKey } from './touched-keys.js';
 
-/** More than an import has under way at once. */
+/** More than an import has in flight. */
 const RECENT_MAX = 1024;
 
 export class CopiedFile {
-  /** Keys that were not written, because their slots move. */
-  readonly moving: PlacedKey[] = [];
+  /** Keys that were not written because their slots are moving. */
+  readonly skipped: PlacedKey[] = [];
   readonly #target: Target;
   readonly #share: Share | undefined;
   readonly #parser = new FileParser();
@@ -23,6 +23,11 @@ export class CopiedFile {
   constructor(target: Target, share: Share | undefined) {
     this.#share = share;
     this.#target = target;
+  }
+
+  /** The database that is selected when the stream begins. */
+  get streamDb(): number {
+    return this.#parser.streamDb;
   }
 
   take(bytes: Buffer): Promise<void> {
@@ -38,7 +43,9 @@ export class CopiedFile {
 
   #writeAll(entries: readonly FileEntry[]): Promise<void> {
     return this.#target.alone(async () => {
+      this.#target.own?.release(entries.filter((entry) => entry.kind !== 'library'));
       for (const entry of entries) {
+        if (entry.kind === 'key') this.#target.expiry.noteValue(entry.name, entry.expiryMs, entry);
         if (this.#recent.length === 2 * RECENT_MAX) this.#recent = this.#recent.slice(RECENT_MAX);
         this.#recent.push(entry);
         await this.#surely((keys) => this.#write(keys, entry));
@@ -48,11 +55,11 @@ export class CopiedFile {
 
   #write(keys: KeyImport, entry: FileEntry): Promise<void> {
     if (entry.kind !== 'key' || this.#share?.owns(entry) !== false) return keys.take(entry);
-    this.moving.push({ db: entry.db, name: Buffer.from(entry.name) });
+    this.skipped.push({ db: entry.db, name: Buffer.from(entry.name) });
     return Promise.resolve();
   }
 
-  /** If the node has died, what was under way is written again through another connection. */
+  /** If the node has died, what was in flight is written again through another connection. */
   async #surely(work: (keys: KeyImport) => Promise<void>): Promise<void> {
     for (;;) {
       const keys = await this.#target.keys();

@@ -1,146 +1,173 @@
-/** Copies a server, or all masters of a Redis Cluster, into ours, and tells ours how far that is. */
+/** Copies a server, or all masters of a Redis Cluster, into the cluster, and reports the progress to it. */
 import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
+import { slotOf } from '../../cluster/ring/slots.js';
 import type { NodeClient } from '../dump-files/node-client.js';
 import type { NodeAddress } from '../status/connection-options.js';
 import type { ClusterKeys } from './cluster-keys.js';
 import { ClusterWatch } from './cluster-watch.js';
-import { CopyNeeded, TakenOver } from './fault.js';
+import { CopyNeeded, TakenOver, Unfollowable } from './fault.js';
+import type { FollowState } from './follow-state.js';
 import type { FollowNote, LinkNote } from './following.js';
+import { FRESH_MS } from './lag.js';
+import { OwnKeys, UNKNOWN_OWN_KEYS } from './own-keys.js';
+import { RefusedKeys } from './refused-keys.js';
 import { SourceFollower } from './source-follower.js';
 import type { SourceNodes } from './source-nodes.js';
 import { Target } from './target.js';
+import { eraseCopy, listContents } from './target-contents.js';
 
+/** How often the source is asked for its offset and its slots. */
 const LOOK_MS = 1000;
-/** The note is told so often, and when a link has changed its state. */
-const NOTE_MS = 5000;
-const LAST_LOOKS_MAX = 30;
+/** How often the local state is checked. */
+const CHECK_MS = 100;
+/** The note is sent at this interval, and whenever a link changes its state. */
+const NOTE_MS = 2000;
+/** How long `finish` waits for slots that have just arrived at the source. */
+const ARRIVAL_MS = 30_000;
 
 export interface CopyingParts {
-  /** Opens a connection to a node of ours. */
+  /** Opens a connection to a node. */
   readonly open: () => Promise<NodeClient>;
   readonly source: NodeAddress;
-  /** Undefined: the source is in no cluster. */
+  /** Undefined: the source is not a Redis Cluster. */
   readonly nodes: SourceNodes | undefined;
-  /** By which our cluster knows this program. */
+  /** Identifies this run to the cluster. */
   readonly id: string;
-  /** Whether keys that the source does not have stay. */
-  readonly merges: boolean;
-  /** How far the last one was. */
-  readonly note: FollowNote | undefined;
-  /** Hears why a link was lost. */
-  readonly onFault?: (reason: string) => void;
-  /** Hears why a cluster is copied anew. */
-  readonly onAnew: (reason: string) => void;
+  /** What the cluster had recorded when this run began. */
+  readonly state: FollowState;
+  /** For the spool and, in a merge, the list of the cluster's own keys. */
+  readonly directory: string;
+  readonly warn: (message: string) => void;
+  /** Called when `problem` changes. */
+  readonly onProblem?: (problem: string) => void;
 }
 
 export class Copying {
   readonly target: Target;
+  /** Whether the copy has changed keys, or is about to. */
+  hasBegun = false;
+  isStopped = false;
+  followers: SourceFollower[] = [];
   readonly #parts: CopyingParts;
-  #followers: SourceFollower[] = [];
   #watch: ClusterWatch | undefined;
-  /** Those whose keys are here, or will be. What they copy anew must not add to that. */
+  /** Followers whose keys are in the cluster, or are about to be. */
   readonly #copied = new Set<SourceFollower>();
   #emptied: Promise<void> = Promise.resolve();
-  #hasBegun = false;
-  #isStopped = false;
-  /** Undefined: nobody has asked to finish. */
-  #looksLeft: number | undefined;
-  #told = '';
-  #toldMs = 0;
+  /** Whether a merge has just listed the cluster's keys, so that none of them is from the source. */
+  #hasOnlyOwnKeys = false;
+  /** When `finish` was called. */
+  #finishMs: number | undefined;
+  #noted = { summary: '', atMs: 0 };
 
   constructor(parts: CopyingParts) {
     this.#parts = parts;
-    this.target = new Target(() => this.#open());
+    const { keyspaces, note } = parts.state;
+    this.target = new Target(() => this.#open(), keyspaces, new RefusedKeys(note?.refused));
   }
 
-  get followers(): readonly SourceFollower[] {
-    return this.#followers;
+  get isFinishing(): boolean {
+    return this.#finishMs !== undefined;
   }
 
-  get isStopped(): boolean {
-    return this.#isStopped;
-  }
-
-  /** Whether the copy has changed keys, or will. */
-  get hasBegun(): boolean {
-    return this.#hasBegun;
-  }
-
-  /** How many slots of the source are between two masters, as far as the copy is concerned. */
+  /** How many slots of the source have no master that the copy can rely on. */
   get movingSlots(): number {
     return this.#watch?.keys.slots.moving.size ?? 0;
   }
 
-  /** Why keys may be missing or old, once it has ended. */
-  get doubt(): string | undefined {
-    const followers = this.#followers;
-    if (followers.length === 0 || followers.some(({ replay }) => replay === undefined))
-      return 'the copy is not complete';
-    if (this.#watch === undefined) return undefined;
-    if (this.movingSlots > 0) return 'the copy may not be complete: slots of the source were moving at the end';
-    const lost = followers.find(({ wasLinked }) => !wasLinked)?.address;
-    return lost && `the copy may not be complete: there was no link to ${lost.host}:${lost.port} at the end`;
+  /** Why the cluster is not in sync even if its offsets are the source's. */
+  get problem(): string | undefined {
+    return this.followers.find(({ problem }) => problem !== undefined)?.problem ?? this.target.refused.summary;
   }
 
-  /** Resolves when it was stopped and all that had come is written. Rejects with what the user has to do something about. */
+  /** After `run`: why keys may be missing or outdated, apart from those that were refused. */
+  get doubt(): string | undefined {
+    const { followers } = this;
+    if (followers.length === 0 || followers.some(({ replay }) => replay === undefined)) {
+      return 'the copy is not complete';
+    }
+    const isBehind = !this.isFinishing && followers.some(({ lag }) => lag.bytes > 0);
+    const reason =
+      this.movingSlots > 0
+        ? 'slots of the source were moving at the end'
+        : followers.find(({ finalProblem }) => finalProblem !== undefined)?.finalProblem;
+    if (reason === undefined && !isBehind) return undefined;
+    return `the copy may not be complete: ${reason ?? 'it was behind the source at the end'}`;
+  }
+
+  /** Resolves when it was stopped and everything received is written. Rejects with an error that the user has to resolve. */
   async run(): Promise<void> {
     try {
-      for (let { note } = this.#parts; !this.#isStopped; note = undefined) {
+      if (this.#parts.state.source?.merges) await this.#findOwnKeys();
+      for (let { note } = this.#parts.state; !this.isStopped; note = undefined) {
         await this.#copy(note).catch((error: unknown) => {
           if (!(error instanceof CopyNeeded)) throw error;
-          this.#parts.onAnew(`${error.message}: all has to be copied anew`);
+          this.#parts.warn(`${error.message}: copying everything again`);
         });
       }
-      await this.#tell();
+      if (this.followers.length > 0) await this.#sendNote();
     } finally {
       this.target.close();
     }
   }
 
-  /** As `stop`, but slots that have just arrived at the source get some seconds to arrive here. */
+  /** Stops once everything that the source has now is written, or once that can't be confirmed. */
   finish(): void {
-    if (this.#watch === undefined) this.stop();
-    else this.#looksLeft = LAST_LOOKS_MAX;
+    this.#finishMs ??= performance.now();
   }
 
-  /** Has `run` write what has come, and end. */
+  /** Makes `run` write what has been received, and end. */
   stop(): void {
-    this.#isStopped = true;
-    for (const follower of this.#followers) follower.stop();
+    this.isStopped = true;
+    for (const follower of this.followers) follower.stop();
   }
 
-  /** One copy and what follows it. Rejects with `CopyNeeded` if a cluster has to be copied anew. */
+  async #findOwnKeys(): Promise<void> {
+    const { state, directory, warn } = this.#parts;
+    const token = state.note?.ownKeys;
+    if (token !== undefined) {
+      this.target.own = await OwnKeys.load(directory, token);
+      return;
+    }
+    // An earlier release began this merge, and kept no list.
+    if (state.note?.links.some(({ at }) => at !== undefined)) throw new Unfollowable(UNKNOWN_OWN_KEYS);
+    this.target.own = await OwnKeys.create(directory, listContents(this.target), warn);
+    this.#hasOnlyOwnKeys = true;
+  }
+
+  /** One full copy or resumption, and the stream after it. Rejects with `CopyNeeded` if a Redis Cluster has to be copied again. */
   async #copy(note: FollowNote | undefined): Promise<void> {
-    const { source, nodes, onFault } = this.#parts;
-    const kept = keptLinks(note, nodes?.layout.masters.map((id) => nodes.addressOf(id)) ?? [source]);
+    const { source, nodes, directory, warn } = this.#parts;
+    const kept = resumableLinks(note, nodes?.layout.masters.map((id) => nodes.addressOf(id)) ?? [source]);
     const running: Promise<void>[] = [];
     const over = new AbortController();
     const follow = (address: NodeAddress, keys?: ClusterKeys): SourceFollower => {
       const at = kept.find((link) => isAt(link, address))?.at;
-      const follower = new SourceFollower(address, this.target, at, (whose) => this.#empty(whose), keys);
-      if (onFault !== undefined) follower.onFault = onFault;
-      if (at !== undefined) this.#note(follower);
-      if (this.#isStopped || over.signal.aborted) follower.stop();
-      this.#followers.push(follower);
+      const empty = (whose: SourceFollower): Promise<void> => this.#empty(whose);
+      const follower = new SourceFollower(address, at, { target: this.target, empty, keys, directory, warn });
+      if (at !== undefined) this.#markCopied(follower);
+      if (this.isStopped || over.signal.aborted) follower.stop();
+      this.followers.push(follower);
       running.push(follower.run().catch((error: unknown) => over.abort(error)));
       return follower;
     };
-    this.#followers = [];
+    this.followers = [];
     this.#copied.clear();
     const watch = nodes && new ClusterWatch(nodes, follow);
     this.#watch = watch;
     if (nodes === undefined) follow(source);
-    const watching = watch && this.#repeat(over, () => this.#lookAt(watch));
-    void this.#repeat(over, () => this.#look());
+    const watching = watch && this.#repeat(over, LOOK_MS, () => watch.look());
+    void this.#repeat(over, LOOK_MS, () => this.#look());
+    void this.#repeat(over, CHECK_MS, () => this.#stopIfFinished());
+    void this.#repeat(over, CHECK_MS, () => this.#sendNoteIfDue());
     const failed = once(over.signal, 'abort');
     await Promise.race([Promise.all(running), failed]);
     await watching;
-    // Those that the last look has added.
+    // Followers that the last look has added.
     await Promise.race([Promise.all(running), failed]);
     // A slot may have begun to move in the last second.
     if (!over.signal.aborted) await watch?.look().catch((error: unknown) => over.abort(error));
-    for (const follower of this.#followers) {
+    for (const follower of this.followers) {
       if (over.signal.aborted) follower.abandon();
       follower.reader.close();
     }
@@ -148,11 +175,15 @@ export class Copying {
     over.signal.throwIfAborted();
   }
 
-  /** Each second, until it is stopped or something has failed. */
-  async #repeat(over: AbortController, work: () => Promise<void>): Promise<void> {
-    while (!this.#isStopped && !over.signal.aborted) {
-      await work().catch((error: unknown) => over.abort(error));
-      await setTimeout(LOOK_MS);
+  /** Until the copy is stopped or something has failed. */
+  async #repeat(over: AbortController, pauseMs: number, work: () => Promise<void> | void): Promise<void> {
+    while (!this.isStopped && !over.signal.aborted) {
+      try {
+        await work();
+      } catch (error) {
+        over.abort(error);
+      }
+      await setTimeout(pauseMs);
     }
   }
 
@@ -164,79 +195,100 @@ export class Copying {
     throw new TakenOver(reply.message);
   }
 
-  async #lookAt(watch: ClusterWatch): Promise<void> {
-    const left = this.#looksLeft;
-    await watch.look();
-    if (left === undefined) return;
-    this.#looksLeft = left - 1;
-    if (left <= 0 || !watch.areSlotsArriving) this.stop();
+  #look(): void {
+    const { followers } = this;
+    for (const follower of followers) follower.look();
+    if (followers.some(({ state }) => state !== 'following')) return;
+    for (const key of this.target.refused.takeDue(performance.now())) {
+      const owner = this.#watch?.keys.slots.ownerOf(slotOf(key.name));
+      (followers.find((follower) => follower === owner) ?? followers[0]).replay?.doubt([key]);
+    }
   }
 
-  async #look(): Promise<void> {
-    // A master that stands still must not hide that the others go on.
-    await Promise.race([Promise.all(this.#followers.map(({ lag }) => lag.look())), setTimeout(LOOK_MS)]);
-    const states = this.#followers.map((follower) => this.#stateOf(follower)).join();
-    const isDue = states !== this.#told || performance.now() - this.#toldMs >= NOTE_MS;
-    if (isDue && !this.#isStopped) await this.#tell();
-    this.#told = states;
+  #stopIfFinished(): void {
+    const sinceMs = this.#finishMs;
+    if (sinceMs === undefined) return;
+    const waitedMs = performance.now() - sinceMs;
+    for (const follower of this.followers) follower.look();
+    const isLost = this.followers.some(
+      ({ state, problem }) => state !== 'following' || (problem !== undefined && waitedMs > FRESH_MS),
+    );
+    const awaitsSlots = this.#watch?.areSlotsArriving === true && waitedMs < ARRIVAL_MS;
+    const hasAll = this.followers.every(({ lag }) => lag.hasReached(sinceMs));
+    if (isLost || (hasAll && !awaitsSlots)) this.stop();
   }
 
-  /** While slots move, keys may be missing for a moment. */
-  #stateOf({ state }: SourceFollower): LinkNote['state'] {
-    return state === 'following' && this.movingSlots > 0 ? 'copying' : state;
+  async #sendNoteIfDue(): Promise<void> {
+    // Counters in the text, such as seconds of silence, are no change.
+    const problem = this.problem?.replaceAll(/\d+/g, '');
+    const summary = [problem, ...this.followers.map((follower) => this.#stateOf(follower))].join();
+    const hasChanged = summary !== this.#noted.summary;
+    if (!hasChanged && performance.now() - this.#noted.atMs < NOTE_MS) return;
+    if (hasChanged && this.problem !== undefined && this.#noted.atMs > 0) this.#parts.onProblem?.(this.problem);
+    this.#noted = { summary, atMs: performance.now() };
+    await this.#sendNote();
   }
 
-  async #tell(): Promise<void> {
-    this.#toldMs = performance.now();
-    const links = this.#followers.map((follower) => {
+  /** Nodes report `master_link_status:up` only for `following`. */
+  #stateOf({ state, problem }: SourceFollower): LinkNote['state'] {
+    if (state !== 'following') return state;
+    if (problem !== undefined || this.target.refused.size > 0) return 'connecting';
+    return this.movingSlots > 0 ? 'copying' : state;
+  }
+
+  /** Resolves to whether the cluster has stored the note. */
+  async #sendNote(): Promise<boolean> {
+    const { target } = this;
+    const client = await target.client();
+    const links = this.followers.map((follower) => {
       const { address, position } = follower;
-      return {
-        host: address.host,
-        port: address.port,
-        state: this.#stateOf(follower),
-        ...(position && { at: position }),
-      };
+      return { host: address.host, port: address.port, state: this.#stateOf(follower), at: position };
     });
-    const note: FollowNote = { atMs: Date.now(), links };
-    const client = await this.target.client();
+    const { problem } = this;
+    const note: FollowNote = {
+      atMs: Date.now(),
+      links,
+      problem,
+      refused: target.refused.note,
+      ownKeys: target.own?.token,
+    };
     const reply = await client.ask('DYNAMO', 'FOLLOW', 'NOTE', this.#parts.id, JSON.stringify(note)).catch(() => null);
     if (reply instanceof Error && /any more/.test(reply.message)) throw new TakenOver(reply.message);
+    return Buffer.isBuffer(reply);
   }
 
-  /** Before the copy of one of them comes. */
+  /** Called before the snapshot of a follower is written. */
   #empty(follower: SourceFollower): Promise<void> {
     const isAgain = this.#copied.has(follower);
-    // Its keys are among those of the others.
+    // Its keys are mixed with those of the other masters.
     if (isAgain && this.#watch !== undefined) {
-      throw new CopyNeeded(`${follower.address.host}:${follower.address.port} can't go on where the copy is`);
+      throw new CopyNeeded(`${follower.address.host}:${follower.address.port} can't resume at the copy's offset`);
     }
-    if (isAgain || this.#copied.size === 0) this.#emptied = this.#flush();
-    this.#note(follower);
+    if (isAgain || this.#copied.size === 0) this.#emptied = this.#erase();
+    this.#markCopied(follower);
     return this.#emptied;
   }
 
-  #note(follower: SourceFollower): void {
+  #markCopied(follower: SourceFollower): void {
     this.#copied.add(follower);
-    this.#hasBegun = true;
+    this.hasBegun = true;
   }
 
-  async #flush(): Promise<void> {
-    // Whoever goes on after a crash must not find the offsets of what is deleted now.
-    await this.#tell();
-    // Keys of a file that broke off may still wait to be written.
+  async #erase(): Promise<void> {
+    // A restart after a crash must not find the offsets of deleted data.
+    while (!(await this.#sendNote())) await setTimeout(LOOK_MS);
+    // Keys of an interrupted snapshot may still be in flight. Their errors no longer matter.
     await this.target.alone(async () => (await this.target.keys()).end()).catch(() => undefined);
-    if (this.#parts.merges) return;
-    const client = await this.target.client();
-    for (const words of [['FLUSHALL'], ['FUNCTION', 'FLUSH']]) {
-      const reply = await client.ask(...words);
-      if (reply instanceof Error) throw reply;
-    }
+    if (!this.#hasOnlyOwnKeys) await eraseCopy(this.target);
+    this.#hasOnlyOwnKeys = false;
+    this.target.refused.clear();
   }
 }
 
-/** Where each of the masters goes on. With an unknown past of one of them, or with other masters than before, all begin anew. */
-function keptLinks(note: FollowNote | undefined, masters: readonly NodeAddress[]): readonly LinkNote[] {
-  const links = note?.links ?? [];
+/** The links of `note`, if every master can resume and every refused key is known by name. Otherwise all start with a full copy. */
+function resumableLinks(note: FollowNote | undefined, masters: readonly NodeAddress[]): readonly LinkNote[] {
+  if (note === undefined || (note.refused !== undefined && note.refused.count > note.refused.keys.length)) return [];
+  const { links } = note;
   const areKnown = masters.every((master) => links.some((link) => link.at !== undefined && isAt(link, master)));
   return areKnown && links.length === masters.length ? links : [];
 }

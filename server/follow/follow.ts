@@ -1,122 +1,111 @@
-/** `cartwheel follow`: copies a running Redis into a running cluster, and takes what is written there until the apps have moved. */
+/** `cartwheel follow`: copies a running Redis into a running cluster, and keeps the copy current until the cut-over. */
+import { tmpdir } from 'node:os';
 import { complain } from '../complain.js';
-import { NodeClient } from '../dump-files/node-client.js';
+import type { NodeClient } from '../dump-files/node-client.js';
 import { countText } from '../status/amounts.js';
-import { ErrorAtAddress, messageOf, type NodeAddress } from '../status/connection-options.js';
+import { ErrorAtAddress, messageOf } from '../status/connection-options.js';
 import { Copying } from './copying.js';
 import { TakenOver } from './fault.js';
 import { FOLLOW_USAGE, type FollowOptions, readFollowOptions } from './follow-options.js';
+import { readFollowState, reportFailure } from './follow-state.js';
 import { INSIDE } from './follower-process.js';
-import type { FollowedSource, FollowNote } from './following.js';
 import { followInside } from './inside.js';
 import { SourceNodes } from './source-nodes.js';
 import { StateLine } from './state-line.js';
+import { TargetNodes } from './target-nodes.js';
 
 const EXIT_AT_ONCE = 130;
 
-/** Returns the exit code: 0 if the copy is whole. */
+/** Returns the exit code: 0 if the copy is complete and current. */
 export async function runFollow(argv: readonly string[]): Promise<number> {
   if (argv[0] === INSIDE) return followInside();
   const options = readFollowOptions(argv, process.env);
   if (typeof options === 'string') {
     if (options === '') process.stdout.write(FOLLOW_USAGE);
-    else complain('cartwheel follow', `${options}\n\n${FOLLOW_USAGE.trimEnd()}`);
+    else warn(`${options}\n\n${FOLLOW_USAGE.trimEnd()}`);
     return options === '' ? 0 : 1;
   }
   try {
     return await follow(options);
   } catch (error) {
-    complain('cartwheel follow', messageOf(error));
+    warn(messageOf(error));
     return 1;
   }
 }
 
+function warn(message: string): void {
+  complain('cartwheel follow', message);
+}
+
 async function follow({ source, address, mode }: FollowOptions): Promise<number> {
-  // First: if that fails, nothing changes here.
+  // The source is checked first, so that a wrong address changes nothing in the cluster.
   const nodes = await SourceNodes.of(source).catch((error: unknown) => {
     throw new ErrorAtAddress(error);
   });
-  const client = await NodeClient.open(address);
-  const ask = async (...words: readonly string[]): Promise<string> => {
-    const reply = await client.ask(...words);
+  const cluster = new TargetNodes(address);
+  const { wasFree, id, state } = await withNode(cluster, async (client) => {
+    const before = await readFollowState(client);
+    const reply = await client.ask('DYNAMO', 'FOLLOW', 'BEGIN', source.host, `${source.port}`, ...(mode ? [mode] : []));
     if (reply instanceof Error) throw reply;
-    return String(reply);
-  };
-  const stateHere = async () =>
-    JSON.parse(await ask('DYNAMO', 'FOLLOW')) as { source?: FollowedSource; note?: FollowNote };
-  const wasFree = (await stateHere()).source === undefined;
-  const id = await ask('DYNAMO', 'FOLLOW', 'BEGIN', source.host, `${source.port}`, ...(mode ? [mode] : []));
-  const state = await stateHere();
-  client.close();
-  const open = (): Promise<NodeClient> => NodeClient.open(address);
-  const onAnew = (reason: string): void => complain('cartwheel follow', reason);
-  const copying = new Copying({
-    open,
-    source,
-    nodes,
-    id,
-    merges: state.source?.merges === true,
-    note: state.note,
-    onAnew,
+    return { wasFree: before.source === undefined, id: String(reply), state: await readFollowState(client) };
   });
-  let isOver = false;
-  const stopBy = (signal: NodeJS.Signals, ends: boolean): void => {
-    process.on(signal, () => {
-      if (isOver) process.exit(EXIT_AT_ONCE);
-      isOver = ends;
-      if (ends) copying.finish();
-      else copying.stop();
-    });
-  };
-  stopBy('SIGINT', true);
-  stopBy('SIGTERM', false);
+  const copying = new Copying({ open: () => cluster.open(), source, nodes, id, state, directory: tmpdir(), warn });
+  process.on('SIGINT', () => (copying.isFinishing ? process.exit(EXIT_AT_ONCE) : copying.finish()));
+  process.on('SIGTERM', () => (copying.isFinishing ? process.exit(EXIT_AT_ONCE) : copying.stop()));
   const line = new StateLine(process.stderr, copying);
   try {
-    await copying.run();
+    await copying.run().finally(() => line.end());
   } catch (error) {
-    if (!(error instanceof TakenOver)) {
-      // A source may take no replicas, or not this user.
-      if (wasFree && !copying.hasBegun) await endAt(address);
-      throw new ErrorAtAddress(error);
+    for (const refusal of copying.target.refused.lines()) warn(refusal);
+    if (error instanceof TakenOver) {
+      throw new Error('the copy was ended by REPLICAOF NO ONE or by another copy, and is not confirmed as complete');
     }
-    process.stdout.write('the cluster was told to follow nobody any more, or somebody else\n');
-  } finally {
-    line.end();
+    // A source may refuse replicas, or this user.
+    const ending =
+      wasFree && !copying.hasBegun
+        ? endFollowing(cluster, copying)
+        : withNode(cluster, (client) => reportFailure(client, id, messageOf(error)));
+    await ending.catch((other: unknown) => warn(messageOf(other)));
+    throw new ErrorAtAddress(error);
   }
-  if (isOver) {
-    await endAt(address);
-    process.stdout.write('the cluster follows nobody any more: clients can write\n');
+  const code = printResult(copying);
+  if (copying.isFinishing) {
+    await endFollowing(cluster, copying);
+    process.stdout.write('the cluster has stopped following: clients can write\n');
   }
-  return tellResult(copying);
+  return code;
 }
 
-async function endAt(address: NodeAddress): Promise<void> {
-  const client = await NodeClient.open(address);
-  const reply = await client.ask('REPLICAOF', 'NO', 'ONE');
-  client.close();
+async function withNode<T>(cluster: TargetNodes, work: (client: NodeClient) => Promise<T>): Promise<T> {
+  const client = await cluster.open();
+  return work(client).finally(() => client.close());
+}
+
+async function endFollowing(cluster: TargetNodes, { target }: Copying): Promise<void> {
+  const reply = await withNode(cluster, (client) => client.ask('REPLICAOF', 'NO', 'ONE'));
   if (reply instanceof Error) throw reply;
+  target.own?.remove();
 }
 
-function tellResult({ target, followers, doubt }: Copying): number {
+/** Returns the exit code. */
+function printResult({ target, followers, doubt }: Copying): number {
   const print = (text: string, count: number): void => {
     if (count > 0) process.stdout.write(`${text}: ${countText(count)}\n`);
   };
-  print('keys copied', target.total('written'));
+  const replays = followers.flatMap(({ replay }) => replay ?? []);
+  print('keys copied', target.keysWritten);
   print(
     'commands repeated',
-    followers.reduce((sum, { replay }) => sum + (replay?.count ?? 0), 0),
+    replays.reduce((sum, { count }) => sum + count, 0),
   );
   print(
-    'keys read anew',
-    followers.reduce((sum, { replay }) => sum + (replay?.keysRead ?? 0), 0),
+    'keys read again',
+    replays.reduce((sum, { keysRead }) => sum + keysRead, 0),
   );
-  print('values of modules left out', target.total('ofModules'));
-  print('keys refused', target.total('refused'));
-  for (const { replay } of followers) {
-    for (const [name, count] of replay?.unknown ?? []) print(`commands unknown here: ${name}`, count);
-    for (const example of replay?.examples ?? []) complain('cartwheel follow', example);
-  }
-  for (const example of target.examples) complain('cartwheel follow', example);
-  if (doubt !== undefined) complain('cartwheel follow', doubt);
-  return doubt === undefined && target.total('refused') === 0 ? 0 : 1;
+  print('keys refused', target.refused.size);
+  for (const { unknown } of replays)
+    for (const [name, count] of unknown) print(`commands unknown here: ${name}`, count);
+  for (const refusal of target.refused.lines()) warn(refusal);
+  if (doubt !== undefined) warn(doubt);
+  return doubt === undefined && target.refused.size === 0 ? 0 : 1;
 }

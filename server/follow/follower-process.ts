@@ -1,10 +1,14 @@
 /** Keeps the process that copies what `REPLICAOF` has named to this node. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
+import { resolve } from 'node:path';
 import type { Timer } from '../../cluster/ports/timers.js';
 import type { Server } from '../server.js';
 import type { NodeAddress } from '../status/connection-options.js';
+import type { CredentialFiles } from '../tls/credentials.js';
 import type { FollowedSource } from './following.js';
+import { removeOwnKeyFiles } from './own-keys.js';
+import { sourceTlsFiles } from './source-tls.js';
 
 /** The only argument. What is to be copied is in the environment, where others do not see the password. */
 export const INSIDE = '--inside';
@@ -15,6 +19,9 @@ export const PIPES: readonly number[] = [3, 4, 5];
 export interface InsideSource {
   readonly id: string;
   readonly address: NodeAddress;
+  readonly tlsFiles: CredentialFiles | undefined;
+  /** The node's data directory. */
+  readonly directory: string;
 }
 
 const PAUSE_MS = 2000;
@@ -50,10 +57,15 @@ export class FollowerProcess {
   }
 
   #start(followed: FollowedSource): void {
-    const { log, timers } = this.#server;
+    const { log, timers, config } = this.#server;
     const { id } = followed;
     const source = `${followed.host}:${followed.port}`;
-    const what: InsideSource = { id, address: this.#addressOf(followed) };
+    const what: InsideSource = {
+      id,
+      address: this.#addressOf(followed),
+      tlsFiles: sourceTlsFiles(config),
+      directory: resolve(config.dir),
+    };
     const child = spawn(process.execPath, [process.argv[1], 'follow', INSIDE], {
       env: { ...process.env, [INSIDE_VARIABLE]: JSON.stringify(what) },
       stdio: ['ignore', 'ignore', 'pipe', ...PIPES.map(() => 'pipe' as const)],
@@ -62,14 +74,23 @@ export class FollowerProcess {
     for (const fd of PIPES) this.#adopt(child.stdio[fd] as Socket);
     log.info({ source }, 'copies what REPLICAOF has named');
     child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      log.warn({ source, reason: text.trim() }, 'the source can not be copied now');
+      log.warn({ source, reason: text.trim() }, 'the copy is not in sync with its source');
     });
     child.on('error', ({ message }) => log.error({ reason: message }, 'the process that copies could not be started'));
     child.on('exit', () => {
+      if (followed.merges && this.#server.following.source === undefined) this.#removeLists();
       if (this.#id !== id) return;
       log.warn({ source }, 'the process that copies has ended, and begins again');
       this.#again = timers.after(PAUSE_MS, () => this.#start(followed));
     });
+  }
+
+  #removeLists(): void {
+    try {
+      removeOwnKeyFiles(this.#server.config.dir);
+    } catch (error) {
+      this.#server.log.warn({ reason: String(error) }, 'the key list of a finished merge could not be deleted');
+    }
   }
 
   #addressOf({ host, port }: FollowedSource): NodeAddress {

@@ -28,13 +28,34 @@ export interface LinkNote {
   readonly port: number;
   readonly state: 'connecting' | 'copying' | 'following';
   /** Where to go on. Undefined: there is no whole copy yet. */
-  readonly at?: { readonly id: string; readonly offset: number; readonly db: number };
+  readonly at?: { readonly id: string; readonly offset: number; readonly db: number } | undefined;
 }
 
-/** What whoever copies has told last. */
+/** Keys of the source that the cluster did not accept. */
+export interface RefusedNote {
+  readonly count: number;
+  /** The first ones. */
+  readonly keys: readonly (readonly [id: string, reason: string])[];
+}
+
+/** The latest report of the copying process. */
 export interface FollowNote {
+  /** 0: no running process has confirmed it. */
   readonly atMs: number;
   readonly links: readonly LinkNote[];
+  /** Why the cluster is not in sync. */
+  readonly problem?: string | undefined;
+  readonly refused?: RefusedNote | undefined;
+  /** In a merge, the token of `OwnKeys`. */
+  readonly ownKeys?: string | undefined;
+}
+
+/** What the copying process has to know about a keyspace. */
+export interface KeyspaceRule {
+  /** A binary string. */
+  readonly prefix: string;
+  readonly isStrict: boolean;
+  readonly keepsSiblings: boolean;
 }
 
 export class Following {
@@ -58,12 +79,14 @@ export class Following {
     this.#changed = changed;
   }
 
-  /** From now on clients only read. Who goes on with the same source finds the last note. */
+  /** From now on clients only read. The offsets stay if source and mode are the same, and a merge keeps its list of own keys. */
   begin(source: Omit<FollowedSource, 'id'>): Promise<Failure | undefined> {
-    const { host, port } = source;
+    const { host, port, merges } = source;
+    const last = this.source?.merges === merges ? this.note : undefined;
     const isSame = this.source?.host === host && this.source.port === port;
+    const note = last && (isSame ? { ...last, atMs: 0 } : { atMs: 0, links: [], ownKeys: last.ownKeys });
     const id = randomBytes(ID_BYTES).toString('hex');
-    return this.#change({ [SOURCE]: { ...source, id }, ...(isSame ? {} : { [NOTE]: undefined }) });
+    return this.#change({ [SOURCE]: { ...source, id }, [NOTE]: note });
   }
 
   tell(note: FollowNote): Promise<Failure | undefined> {

@@ -1,26 +1,30 @@
-/** `REPLICAOF`: the node has a process of its own copy the source, so that clients do not wait for that. It asks its node through pipes. */
+/** The child process that copies for `REPLICAOF`, so that the node's clients do not wait for it. It talks to its node through pipes. */
 import { Socket } from 'node:net';
 import { NodeClient } from '../dump-files/node-client.js';
 import { Copying } from './copying.js';
 import { TakenOver, Unfollowable } from './fault.js';
+import { readFollowState, reportFailure } from './follow-state.js';
 import { INSIDE_VARIABLE, type InsideSource, PIPES } from './follower-process.js';
-import type { FollowedSource, FollowNote } from './following.js';
 import { SourceNodes } from './source-nodes.js';
+import { sourceTlsOptions } from './source-tls.js';
 
-/** For the log of the node. */
-function say(reason: string): void {
+/** A silent source must not keep the process alive after it was stopped. */
+const STOP_MS = 10_000;
+
+/** Writes to the node's log. */
+function warn(reason: string): void {
   process.stderr.write(`${reason}\n`);
 }
 
 /** Returns the exit code. */
 export async function followInside(): Promise<number> {
-  const { id, address } = JSON.parse(process.env[INSIDE_VARIABLE] ?? '') as InsideSource;
+  const { id, address, tlsFiles, directory } = JSON.parse(process.env[INSIDE_VARIABLE] ?? '') as InsideSource;
   const pipes = PIPES.map((fd) => new NodeClient(new Socket({ fd, readable: true, writable: true }), 'the node'));
-  const asking = pipes.pop() as NodeClient;
-  const state = JSON.parse(String(await asking.ask('DYNAMO', 'FOLLOW'))) as {
-    source: FollowedSource;
-    note?: FollowNote;
-  };
+  const control = pipes.pop() as NodeClient;
+  control.listen(
+    () => undefined,
+    () => process.exit(1),
+  );
   const open = async (): Promise<NodeClient> => {
     const client = pipes.pop();
     // They break only when the node ends.
@@ -29,24 +33,21 @@ export async function followInside(): Promise<number> {
   };
   process.on('SIGINT', () => undefined);
   try {
-    const nodes = await SourceNodes.of(address);
-    const { source, note } = state;
-    const copying = new Copying({
-      open,
-      source: address,
-      nodes,
-      id,
-      merges: source.merges,
-      note,
-      onFault: say,
-      onAnew: say,
+    const state = await readFollowState(control);
+    const source = { ...address, tls: tlsFiles && sourceTlsOptions(tlsFiles) };
+    const nodes = await SourceNodes.of(source);
+    const copying = new Copying({ open, source, nodes, id, state, directory, warn, onProblem: warn });
+    process.on('SIGTERM', () => {
+      copying.stop();
+      setTimeout(() => process.exit(1), STOP_MS).unref();
     });
-    process.on('SIGTERM', () => copying.stop());
     await copying.run();
     return 0;
   } catch (error) {
     if (error instanceof TakenOver) return 0;
-    say(error instanceof Error ? error.message : String(error));
+    const message = error instanceof Error ? error.message : String(error);
+    warn(message);
+    await reportFailure(control, id, message);
     return 1;
   }
 }

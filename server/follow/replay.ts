@@ -1,134 +1,99 @@
 /**
- * Runs in a cluster what the source has written, each command once, in its order.
+ * Applies the replication stream to the cluster: each command once, in order.
  *
- * What has come at once runs in one transaction: that takes less time than one after the other, and transactions of the source stay whole. If it
- * is not known what became of it, because a node has died, or if a command failed here, the keys are read anew from the source. Such a value is
- * ahead of the stream: what the stream still brings for it up to there is left out. So nothing has to be undone, and nothing counts twice.
+ * Commands that arrive together run as one transaction, which is faster and keeps the source's transactions atomic. A command is never retried. If
+ * it fails, or can't safely run here, its keys are read from the source instead. Such a value is ahead of the stream, so the commands that it
+ * already includes are skipped.
  */
-import type { NodeClient, NodeReply } from '../dump-files/node-client.js';
-import { isPassing, patiently } from '../dump-files/patience.js';
+import { type PlannedCommand, runBatch } from './batch.js';
 import type { Share } from './cluster-keys.js';
 import { CopyNeeded, Unfollowable } from './fault.js';
 import { type SourceCommand, wordsOf } from './source-parser.js';
+import { StaleKeys } from './stale-keys.js';
 import type { Target } from './target.js';
-import { keyId, keyOfId, type PlacedKey, type TouchedKeys } from './touched-keys.js';
+import { isCollectionCommand, type PlacedKey, type TouchedKeys } from './touched-keys.js';
 import type { ReadValue, ValueReader } from './value-reader.js';
-import { writeValues } from './write-values.js';
 
-/** So many commands run together at most, unless the source ran more in one transaction. */
-const TOGETHER_MAX = 1000;
-const TOGETHER_BYTES_MAX = 1024 * 1024;
-/** So many transactions may be under way. */
-const UNDER_WAY_MAX = 4;
-/** So many keys are read anew at the latest, and so many at once. */
+/** Limits of a batch. A transaction of the source is never split to fit. */
+const BATCH_COMMANDS_MAX = 1000;
+const BATCH_BYTES_MAX = 1024 * 1024;
+const BATCHES_IN_FLIGHT_MAX = 4;
+/** Stale keys are read when the stream pauses, or when this many have accumulated. */
 const STALE_MAX = 10_000;
-const READ_AT_ONCE = 512;
-const READ_BYTES = 8 * 1024 * 1024;
-const UNKNOWN_COMMAND = /^ERR unknown (?:sub)?command/;
-const EXAMPLES_MAX = 20;
-/** The source sends these only for a key that is there. */
-const ABOUT_EXPIRY: readonly string[] = ['pexpireat', 'expireat', 'pexpire', 'expire', 'persist'];
-const UNHEARD: readonly string[] = ['ping', 'replconf', 'select'];
-/** These run by themselves. */
-const ALONE: readonly string[] = ['flushall', 'flushdb', 'swapdb', 'function'];
-const [MULTI, EXEC] = ['multi', 'exec'].map((name) => commandOf(name));
+const IGNORED: readonly string[] = ['ping', 'replconf', 'select'];
+const CHANGES_DATABASES: readonly string[] = ['flushall', 'flushdb', 'swapdb'];
+/** `SORT … STORE` reads keys that it does not name. `FUNCTION` could delete libraries that a merge keeps. */
+const NEVER_REPLAYED: readonly string[] = ['sort', 'function'];
 
-type Sent = Pick<SourceCommand, 'name' | 'bytes'>;
-
-/** Commands that run together, without `MULTI` and `EXEC`. */
-interface Step {
-  readonly commands: readonly Sent[];
-  readonly bytes: number;
-  /** The databases in which it begins and ends. */
+/** A position in the stream, with the database that is selected there. */
+interface Checkpoint {
+  readonly offset: number;
   readonly db: number;
-  readonly dbAfter: number;
-  /** The offset behind it. */
-  readonly end: number;
-  /** Those of the share, when it was taken. */
-  readonly changes: number | undefined;
 }
 
-/** What became of a step. */
-interface Answered {
-  readonly step: Step;
-  /** To each command. Undefined: it is not known whether they ran. */
-  readonly replies: readonly NodeReply[] | undefined;
-  /** Where they were queued. */
-  readonly queued: readonly Promise<NodeReply>[];
+interface Batch {
+  readonly commands: PlannedCommand[];
+  bytes: number;
+  /** Where the stream continues after it. */
+  after: Checkpoint;
+  /** Strict keys and other keys can't share a transaction. */
+  readonly isStrict: boolean;
+  /** `Share.changes` when it was started. */
+  readonly changes: number | undefined;
 }
 
 export interface ReplayParts {
   readonly target: Target;
   readonly keys: TouchedKeys;
   readonly reader: ValueReader;
-  /** Undefined: the source is in no cluster. */
+  /** Undefined: the source is not a Redis Cluster. */
   readonly share?: Share | undefined;
 }
 
-/** Where a replay begins. */
-export interface ReplayStart {
-  readonly offset: number;
-  /** The database of the next command. */
-  readonly db: number;
-  /** Up to there commands may have run already. */
+export interface ReplayStart extends Checkpoint {
+  /** An earlier run may have applied the commands up to this offset. */
   readonly wasRunUntil: number;
 }
 
 export class Replay {
-  /** Commands that were passed on. */
+  /** How many commands were sent. */
   count = 0;
-  /** Keys that were read anew. */
-  keysRead = 0;
-  /** Names of commands that there are not here, and how often they came. */
-  readonly unknown = new Map<string, number>();
-  /** The first other errors. */
-  readonly examples: string[] = [];
+  /** How often each command that the cluster does not know has arrived. */
+  readonly unknown: Map<string, number> = new Map();
   readonly #parts: ReplayParts;
-  readonly #start: ReplayStart;
-  /** The databases that there are. */
-  readonly #known = new Set<number>();
-  /** The connection that was used last, and its database. */
-  #client: NodeClient | undefined;
-  #selected = -1;
+  readonly #wasRunUntil: number;
+  readonly #stale: StaleKeys;
+  readonly #databases = new Set<number>();
   #transaction: SourceCommand[] = [];
-  #db: number;
-  #position: number;
-  #applied: { readonly offset: number; readonly db: number };
-  /** What will run together. */
-  #waiting: Step[] = [];
-  #waitingCommands = 0;
-  #waitingBytes = 0;
-  #underWay = 0;
+  #taken: Checkpoint;
+  #applied: Checkpoint;
+  #batch: Batch | undefined;
+  #inFlight = 0;
+  /** Outcomes are handled in the order in which the batches were sent. */
+  #outcomes: Promise<void> = Promise.resolve();
   #wake: () => void = () => undefined;
-  /** What may have failed, and all that came behind it. */
-  #doubted: Answered[] = [];
-  /** Keys that have to be read from the source. */
-  readonly #stale = new Map<string, PlacedKey>();
-  /** So many of them are read at once: fewer if the last ones were long. */
-  #atOnce = READ_AT_ONCE;
-  #areFunctionsStale = false;
-  /** Up to which offset a key holds what the source has written, if that is ahead of the stream. */
-  readonly #ahead = new Map<string, number>();
-  #aheadMax = 0;
-  /** Up to there commands are so old that a key may have expired here whose time they prolong. */
-  #isOldUntil = 0;
+  /** Whether a batch has failed since the last `settle`. */
+  #hasFailed = false;
 
-  constructor(parts: ReplayParts, start: ReplayStart) {
+  constructor(parts: ReplayParts, { offset, db, wasRunUntil }: ReplayStart) {
     this.#parts = parts;
-    this.#start = start;
-    this.#position = start.offset;
-    this.#db = start.db;
-    this.#applied = start;
+    this.#wasRunUntil = wasRunUntil;
+    this.#stale = new StaleKeys(parts.target, parts.reader, parts.share);
+    this.#taken = this.#applied = { offset, db };
   }
 
-  /** All before this offset is written. The stream goes on in this database. */
-  get applied(): { readonly offset: number; readonly db: number } {
+  /** Everything before this point is written. */
+  get applied(): Checkpoint {
     return this.#applied;
   }
 
-  /** Behind the last whole step that was taken: here the source is to go on if the link was lost. */
+  /** The offset after the last command or transaction that was taken. A new link continues there. */
   get position(): number {
-    return this.#position;
+    return this.#taken.offset;
+  }
+
+  get keysRead(): number {
+    return this.#stale.keysRead;
   }
 
   /** Takes the next command. Rejects with `CopyNeeded`, or if the source can't be reached. */
@@ -137,266 +102,201 @@ export class Replay {
       this.#transaction.push(command);
       if (command.name !== 'exec') return;
     }
-    const { share } = this.#parts;
     const all = this.#transaction.length > 0 ? this.#transaction.slice(1, -1) : [command];
-    const commands = share === undefined ? all : all.filter((each) => !share.isAside(each));
     this.#transaction = [];
-    const db = this.#db;
-    for (const each of commands) if (each.name === 'select') this.#db = Number(wordsOf(each)[1]);
-    if (!this.#known.has(this.#db)) await this.#checkDatabase(this.#db);
-    if (commands.some(({ name }) => !UNHEARD.includes(name))) {
-      const bytes = commands.reduce((sum, each) => sum + each.bytes.length, 0);
-      await this.#takeStep({ commands, bytes, db, dbAfter: this.#db, end: command.end, changes: share?.changes() });
+    let { db } = this.#taken;
+    const commands: PlannedCommand[] = [];
+    for (const each of all) {
+      if (each.name === 'select') db = Number(wordsOf(each)[1]);
+      if (!IGNORED.includes(each.name) && !this.#parts.share?.isAside(each)) commands.push(await this.#plan(each, db));
     }
-    this.#position = command.end;
-    if (this.#isIdle) this.#note(this.#position, this.#db);
+    const after = { offset: command.end, db };
+    if (this.#hasFailed || this.#stale.size >= STALE_MAX) await this.settle();
+    this.#stale.advance(this.position);
+    if (commands.some(changesDatabases)) await this.#takeDatabaseChange(commands, after);
+    else if (commands.length > 0) await this.#takeStep(commands, after.offset, after);
+    this.#taken = after;
+    this.#checkpointIfIdle();
   }
 
-  /** The stream goes on behind `position`. The source has written up to `offset` meanwhile. */
-  goOn(offset: number): void {
+  /** A new link continues at `position`, so it sends an unfinished transaction again. */
+  reconnect(): void {
     this.#transaction = [];
-    this.#isOldUntil = offset;
   }
 
-  /** Has keys read from the source. */
+  /** Marks keys to be read from the source. */
   doubt(keys: Iterable<PlacedKey>): void {
-    for (const key of keys) this.#stale.set(keyId(key), key);
+    this.#stale.add(keys);
   }
 
-  /** A value of this source is written here. */
-  holds({ key, offset }: ReadValue): void {
-    this.#ahead.set(keyId(key), offset);
-    this.#aheadMax = Math.max(this.#aheadMax, offset);
+  /** A value of this source was written. */
+  holds(value: ReadValue): void {
+    this.#stale.holds(value);
   }
 
-  /** Another server has taken the place of the source. It may never have got what values hold that are ahead. */
+  /** After a failover: the new master may never have received what the values ahead of the stream include. */
   doubtAhead(): void {
-    this.doubt([...this.#ahead].flatMap(([id, offset]) => (offset > this.#position ? keyOfId(id) : [])));
-    this.#ahead.clear();
-    this.#aheadMax = 0;
+    this.doubt(this.#stale.takeAhead(this.position, () => true));
   }
 
-  /** To be called when nothing more has come for now: runs what waits, and reads what has to be read. */
+  /** Call it when the stream pauses. Sends the open batch and reads the stale keys. */
   async rest(): Promise<void> {
     await this.#send();
-    if (this.#position >= this.#start.wasRunUntil && (this.#doubted.length > 0 || this.#isStale)) await this.settle();
+    if (this.position >= this.#wasRunUntil && this.#stale.size > 0) await this.settle();
   }
 
-  /** Waits until all that was taken is written. */
+  /** Waits until everything that was taken is written. */
   async settle(): Promise<void> {
+    await this.drain();
+    while (this.#stale.size > 0) await this.#stale.refresh();
+    this.#hasFailed = false;
+    this.#checkpointIfIdle();
+  }
+
+  /** Waits until no batch is open or in flight. Does not need the source. */
+  async drain(): Promise<void> {
     await this.#send();
-    do {
-      while (this.#underWay > 0) await this.#change();
-      await this.#judge();
-      if (this.#areFunctionsStale) await this.#copyFunctions();
-      for (const keys = [...this.#stale.values()]; keys.length > 0; )
-        await this.#readAnew(keys.splice(0, this.#atOnce));
-    } while (this.#isStale);
-    this.#note(this.#position, this.#db);
+    await this.#outcomes;
   }
 
-  get #isIdle(): boolean {
-    return this.#underWay === 0 && this.#waiting.length === 0;
+  async #plan(command: SourceCommand, db: number): Promise<PlannedCommand> {
+    const { target } = this.#parts;
+    if (!this.#databases.has(db)) {
+      const reply = await target.ask(db, 'PING');
+      if (reply instanceof Error) throw new Unfollowable(`database ${db}: ${reply.message} (see the option databases)`);
+      this.#databases.add(db);
+    }
+    const { name, bytes } = command;
+    const words = wordsOf(command);
+    const keys = await this.#parts.keys.of(name, words, db);
+    const names = keys.flatMap((key) => (key.db === db ? [key.name] : []));
+    return { name, bytes, db, keys, probes: target.expiry.probesFor(name, words, names) };
   }
 
-  get #isStale(): boolean {
-    return this.#stale.size > 0 || this.#areFunctionsStale;
+  /** Takes one command or transaction that ends at the offset `end`. */
+  async #takeStep(commands: readonly PlannedCommand[], end: number, after: Checkpoint): Promise<void> {
+    const { target, share } = this.#parts;
+    const keys = commands.flatMap((command) => command.keys);
+    const strictCount = keys.filter((key) => target.keyspaceOf(key)?.isStrict).length;
+    const isStrict = strictCount > 0;
+    const isSafe = commands.every((command) => this.#mayRun(command, end));
+    if (!isSafe || (isStrict && strictCount < keys.length)) {
+      this.#skip(commands, end);
+      return;
+    }
+    if (this.#batch?.isStrict === !isStrict) await this.#send();
+    this.#batch ??= { commands: [], bytes: 0, after, isStrict, changes: share?.changes() };
+    const batch = this.#batch;
+    batch.after = after;
+    for (const command of commands) {
+      batch.commands.push(command);
+      batch.bytes += command.bytes.length;
+    }
+    if (batch.commands.length >= BATCH_COMMANDS_MAX || batch.bytes >= BATCH_BYTES_MAX) await this.#send();
   }
 
-  async #checkDatabase(db: number): Promise<void> {
-    this.#selected = -1;
-    const reply = await this.#ask('SELECT', `${db}`);
-    if (reply instanceof Error) throw new Unfollowable(`database ${db}: ${reply.message} (see the option databases)`);
-    this.#known.add(db);
+  /** Whether the command would have the same effect here as it had at the source. */
+  #mayRun({ name, keys }: PlannedCommand, end: number): boolean {
+    const { target, share } = this.#parts;
+    if (end <= this.#wasRunUntil || this.unknown.has(name) || NEVER_REPLAYED.includes(name)) return false;
+    return keys.every((key) => {
+      if (this.#stale.has(key) || this.#stale.includes(key, end)) return false;
+      if (target.refused.has(key) || target.own?.has(key) || share?.owns(key) === false) return false;
+      // With `reconcile=siblings` a write to a string adds a value instead of replacing it.
+      return !target.keyspaceOf(key)?.keepsSiblings || isCollectionCommand(name);
+    });
   }
 
-  async #takeStep(step: Step): Promise<void> {
-    if (this.#doubted.length > 0 || this.#stale.size >= STALE_MAX) await this.settle();
-    if (this.#aheadMax <= this.#position) this.#ahead.clear();
-    const unknown = step.commands.find(({ name }) => this.unknown.has(name));
-    if (unknown !== undefined) this.#countUnknown(unknown.name);
-    if ((unknown !== undefined || this.#mayLeaveOut) && (await this.#leavesOut(step, unknown !== undefined))) return;
-    const isAlone = step.commands.some(({ name }) => ALONE.includes(name));
-    if (isAlone) await this.#send();
-    this.#waiting.push(step);
-    this.#waitingCommands += step.commands.length;
-    this.#waitingBytes += step.bytes;
-    const isMuch = this.#waitingCommands >= TOGETHER_MAX || this.#waitingBytes >= TOGETHER_BYTES_MAX;
-    if (isAlone || isMuch) await this.#send();
+  #skip(commands: readonly PlannedCommand[], end: number): void {
+    for (const { name, keys } of commands) {
+      if (this.unknown.has(name)) this.#countUnknown(name);
+      // `owns` also notices a slot that has begun to move.
+      this.doubt(keys.filter((key) => key.db >= 0 && this.#parts.share?.owns(key) === false));
+      this.doubt(keys.filter((key) => !this.#stale.includes(key, end)));
+    }
+  }
+
+  /** Takes a step with a flush or a `SWAPDB`. Its commands run one by one. */
+  async #takeDatabaseChange(commands: readonly PlannedCommand[], after: Checkpoint): Promise<void> {
+    if (this.#parts.target.own !== undefined) throw new CopyNeeded('the source flushed or swapped databases');
+    try {
+      for (const command of commands) {
+        if (changesDatabases(command)) await this.#changeDatabases(command, after.offset);
+        // A restart can resume only between steps, so the checkpoint stays before this one.
+        else await this.#takeStep([command], after.offset, this.#taken);
+        await this.drain();
+      }
+    } catch (error) {
+      // Half of the step may have run, so it can't be taken again from a new link.
+      throw error instanceof Unfollowable ? error : new CopyNeeded(error instanceof Error ? error.message : '');
+    }
+  }
+
+  async #changeDatabases(command: PlannedCommand, end: number): Promise<void> {
+    const { target } = this.#parts;
+    const isSwap = command.name === 'swapdb';
+    if (isSwap && (end <= this.#wasRunUntil || target.refused.size > 0)) {
+      throw new CopyNeeded('the source swapped databases');
+    }
+    await this.settle();
+    const { failed } = await runBatch(await target.client(), [command]);
+    if (failed.size > 0) throw new CopyNeeded(`${command.name.toUpperCase()} failed in the cluster`);
+    this.count++;
+    const databases = isSwap ? wordsOf(command).slice(1).map(Number) : [command.db];
+    const ahead = this.#stale.takeAhead(this.position, (db) => command.name === 'flushall' || databases.includes(db));
+    // These values were read after the swap, so it has moved them to the wrong database.
+    if (isSwap) this.doubt(ahead.flatMap(({ name }) => databases.map((db) => ({ db, name }))));
   }
 
   async #send(): Promise<void> {
-    const [first] = this.#waiting;
-    const last = this.#waiting.at(-1);
-    if (first === undefined || last === undefined) return;
-    while (this.#underWay >= UNDER_WAY_MAX) await this.#change();
-    const client = await this.#parts.target.client();
-    const commands: Sent[] = [];
-    let { db } = first;
-    for (const step of this.#waiting) {
-      if (step.db !== db) commands.push(commandOf('select', `${step.db}`));
-      commands.push(...step.commands);
-      db = step.dbAfter;
+    const batch = this.#batch;
+    if (batch === undefined) return;
+    while (this.#inFlight >= BATCHES_IN_FLIGHT_MAX) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
     }
-    this.#pass(
-      { commands, bytes: this.#waitingBytes, db: first.db, dbAfter: db, end: last.end, changes: first.changes },
-      client,
-    );
-    this.#waiting = [];
-    this.#waitingCommands = this.#waitingBytes = 0;
-  }
-
-  get #mayLeaveOut(): boolean {
-    const oldUntil = Math.max(this.#start.wasRunUntil, this.#isOldUntil);
-    return this.#ahead.size > 0 || this.#isStale || this.#position < oldUntil || this.#parts.share !== undefined;
-  }
-
-  /** Whether a step is not to run: its keys hold more already, or will be read. `isUnknown`: it can't run here. */
-  async #leavesOut(step: Step, isUnknown: boolean): Promise<boolean> {
-    const wasRun = step.end <= this.#start.wasRunUntil;
-    const touched = await this.#parts.keys.of(step.commands, step.db);
-    if (touched === 'all') {
-      if (step.commands.some(({ name }) => name === 'swapdb')) throw new CopyNeeded('databases were swapped meanwhile');
-      // What was there before it is gone, and what came behind it will be read.
-      await this.settle();
-      this.#ahead.clear();
-      return false;
-    }
-    const isOld = step.end <= this.#isOldUntil && step.commands.some(({ name }) => ABOUT_EXPIRY.includes(name));
-    const isRead = touched.some((key) => this.#stale.has(keyId(key)) || this.#isAhead(key, step));
-    if (this.#areOwn(touched) && !wasRun && !isOld && !isRead && !isUnknown) return false;
-    this.#markStale(step, touched);
-    return true;
-  }
-
-  #areOwn(keys: readonly PlacedKey[]): boolean {
-    const { share } = this.#parts;
-    return share === undefined || keys.every(share.owns);
-  }
-
-  #markStale(step: Step, touched: readonly PlacedKey[]): void {
-    if (step.commands.some(({ name }) => name === 'function')) this.#areFunctionsStale = true;
-    for (const key of touched) if (!this.#isAhead(key, step)) this.#stale.set(keyId(key), key);
-  }
-
-  #isAhead(key: PlacedKey, { end }: Step): boolean {
-    return (this.#ahead.get(keyId(key)) ?? 0) >= end;
-  }
-
-  #pass(step: Step, client: NodeClient): void {
-    const { share } = this.#parts;
-    // Other masters use the same connection.
-    const isSelected = share === undefined && client === this.#client && step.db === this.#selected;
-    if (!isSelected) client.ask('SELECT', `${step.db}`).catch(() => undefined);
-    this.#client = client;
-    // If a transaction fails, what it selects is not selected.
-    this.#selected = step.commands.some(({ name }) => name === 'select') ? -1 : step.db;
-    this.#underWay++;
-    const isTransaction = step.commands.length > 1;
-    const sent = isTransaction ? [MULTI, ...step.commands, EXEC] : step.commands;
-    const all = sent.map((command) => client.pass(command.bytes));
-    const answered = (reply: NodeReply): void => {
-      const replies = isTransaction ? (Array.isArray(reply) ? (reply as readonly NodeReply[]) : undefined) : [reply];
-      const isFine = replies?.some((each, at) => isFault(step.commands[at], each)) === false;
-      const mayHaveMoved = step.changes !== share?.changes();
-      if (!isFine || mayHaveMoved || this.#doubted.length > 0)
-        this.#doubted.push({ step, replies, queued: isTransaction ? all : [] });
-      else if (!this.#isStale) this.#note(step.end, step.dbAfter);
-      this.count += step.commands.length;
-      this.#underWay--;
+    const running = runBatch(await this.#parts.target.client(), batch.commands);
+    this.#batch = undefined;
+    this.#inFlight++;
+    this.#outcomes = this.#outcomes.then(async () => {
+      const { failed, unknown } = await running;
+      for (const name of unknown) this.#countUnknown(name);
+      this.#judge(batch, failed);
+      this.count += batch.commands.length;
+      this.#inFlight--;
+      this.#checkpoint(batch.after);
+      this.#checkpointIfIdle();
       this.#wake();
-    };
-    for (const reply of all) reply.catch(() => undefined);
-    // Replies come in the order of their commands.
-    all.at(-1)?.then(answered, answered);
+    });
   }
 
-  /** Finds the keys of what has failed, and of what came behind it and made use of such a key. */
-  async #judge(): Promise<void> {
-    for (const { step, replies, queued } of this.#doubted.splice(0)) {
-      // A queue refuses what is unknown, and then nothing runs.
-      const refusals = replies ?? (await Promise.all(queued.slice(1, -1).map((reply) => reply.catch(() => null))));
-      let { db } = step;
-      for (const [at, command] of step.commands.entries()) {
-        const hasFailed = replies === undefined || isFault(command, replies[at]);
-        const touched = await this.#parts.keys.of([command], db);
-        if (command.name === 'select') db = Number(wordsOf(command)[1]);
-        if (refusals[at] instanceof Error) this.#explain(command.name, refusals[at]);
-        if (touched === 'all') {
-          if (hasFailed) throw new CopyNeeded('it is not known whether databases were flushed or swapped');
-        } else if (!this.#areOwn(touched)) {
-          // It may have run on a value that was read meanwhile.
-          this.doubt(touched);
-        } else if (hasFailed || touched.some((key) => this.#stale.has(keyId(key)))) {
-          this.#markStale({ ...step, commands: [command] }, touched);
-        }
-      }
+  /** Marks the keys of failed commands as stale, and those of later commands that used a stale key or a moving slot. */
+  #judge({ commands, changes }: Batch, failed: ReadonlySet<PlannedCommand>): void {
+    const { share } = this.#parts;
+    const hasMoved = changes !== share?.changes();
+    if (failed.size === 0 && this.#stale.size === 0 && !hasMoved) return;
+    const isSuspect = (key: PlacedKey): boolean => this.#stale.has(key) || share?.owns(key) === false;
+    for (const command of commands) {
+      if (failed.has(command) || command.keys.some(isSuspect)) this.doubt(command.keys);
     }
-  }
-
-  #explain(name: string, reason: Error): void {
-    if (UNKNOWN_COMMAND.test(reason.message)) this.#countUnknown(name);
-    else if (!isPassing(reason)) this.#example(name, reason.message);
+    this.#hasFailed ||= failed.size > 0;
   }
 
   #countUnknown(name: string): void {
     this.unknown.set(name, (this.unknown.get(name) ?? 0) + 1);
   }
 
-  #example(name: string, reason: string): void {
-    if (this.examples.length < EXAMPLES_MAX) this.examples.push(`${name}: ${reason}`);
+  #checkpointIfIdle(): void {
+    if (this.#inFlight === 0 && this.#batch === undefined) this.#checkpoint(this.#taken);
   }
 
-  async #readAnew(some: readonly PlacedKey[]): Promise<void> {
-    const { share, reader } = this.#parts;
-    if (share !== undefined) {
-      await share.renew(some, (values) => this.#write(values));
-      return;
-    }
-    const values = await Promise.all(some.map((key) => reader.read(key)));
-    if (await this.#write(values)) for (const value of values) this.holds(value);
-  }
-
-  /** False: the node has died, and they stay stale. */
-  async #write(values: readonly ReadValue[]): Promise<boolean> {
-    const bytes = values.reduce((sum, { payload }) => sum + (payload?.length ?? 0), 0);
-    this.#atOnce = Math.ceil(Math.min(READ_AT_ONCE, (READ_BYTES * values.length) / Math.max(1, bytes)));
-    this.#selected = -1;
-    if (!(await writeValues(this.#parts.target, values))) return false;
-    this.keysRead += values.length;
-    for (const { key } of values) this.#stale.delete(keyId(key));
-    return true;
-  }
-
-  async #copyFunctions(): Promise<void> {
-    const payload = await this.#parts.reader.ask('FUNCTION', 'DUMP');
-    const reply = Buffer.isBuffer(payload) ? await this.#ask('FUNCTION', 'RESTORE', payload, 'FLUSH') : payload;
-    if (reply instanceof Error) this.#example('function', reply.message);
-    this.#areFunctionsStale = false;
-  }
-
-  async #ask(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
-    const client = await this.#parts.target.client();
-    return patiently(() => client.ask(...words));
-  }
-
-  #note(offset: number, db: number): void {
-    if (this.#doubted.length === 0 && !this.#isStale && offset >= this.#start.wasRunUntil)
-      this.#applied = { offset, db };
-  }
-
-  #change(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#wake = resolve;
-    });
+  #checkpoint(at: Checkpoint): void {
+    const isWritten = this.#stale.size === 0 && at.offset >= this.#wasRunUntil;
+    if (isWritten && at.offset > this.#applied.offset) this.#applied = at;
   }
 }
 
-function isFault({ name }: Sent, reply: NodeReply): boolean {
-  return reply instanceof Error || (reply === 0 && ABOUT_EXPIRY.includes(name));
-}
-
-function commandOf(...words: readonly string[]): Sent {
-  const text = words.map((word) => `$${word.length}\r\n${word}\r\n`).join('');
-  return { name: words[0], bytes: Buffer.from(`*${words.length}\r\n${text}`) };
+function changesDatabases({ name }: PlannedCommand): boolean {
+  return CHANGES_DATABASES.includes(name);
 }

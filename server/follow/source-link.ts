@@ -1,14 +1,14 @@
-/** One connection to a source, which takes this program for a replica. */
+/** One replication connection to a source, which treats this program as a replica. */
 import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 import { loginWords } from '../dump-files/node-client.js';
 import type { NodeAddress } from '../status/connection-options.js';
 import { type SourceCommand, SourceParser } from './source-parser.js';
-import { Spool } from './spool.js';
+import type { Spool } from './spool.js';
 
 const ACK_MS = 1000;
-/** A source says something every ten seconds (`repl-ping-replica-period`). */
-const SILENT_MS = 60_000;
+/** A source pings every ten seconds by default (`repl-ping-replica-period`). */
+export const SILENT_MS = 60_000;
 
 /** Valkey writes values as this version reads them. To one that says none it sends no hash whose fields expire. */
 const VALKEY_VERSION = '9.1.0';
@@ -22,7 +22,7 @@ export interface Position {
 
 /** What comes over the link. */
 export type LinkEvent =
-  /** All is sent anew, beginning with a file that holds what there was at this position. */
+  /** A full resynchronization, which starts with a snapshot taken at this position. */
   | { readonly kind: 'whole'; readonly position: Position }
   /** What follows the position that was asked for is sent. */
   | { readonly kind: 'further'; readonly id: string }
@@ -30,12 +30,10 @@ export type LinkEvent =
   | { readonly kind: 'file ended' }
   | SourceCommand;
 
-/** The source does not take this program for a replica. */
-export class RefusedBySource extends Error {}
-
 export class SourceLink {
   readonly #socket: Socket;
-  readonly #spool = new Spool();
+  readonly #spool: Spool;
+  readonly #silence: NodeJS.Timeout;
   readonly #parser: SourceParser;
   #acks: NodeJS.Timeout | undefined;
   readonly #from: Position | undefined;
@@ -44,15 +42,23 @@ export class SourceLink {
   /** How far all is written here. */
   applied = 0;
 
-  constructor({ host, port, credentials, tls }: NodeAddress, from: Position | undefined) {
+  constructor({ host, port, credentials, tls }: NodeAddress, from: Position | undefined, spool: Spool) {
+    this.#spool = spool;
     const socket = tls === undefined ? connect({ host, port }) : connectSecurely({ ...tls, host, port });
     this.#socket = socket;
     this.#from = from;
     this.applied = from?.offset ?? 0;
     this.#parser = new SourceParser(this.applied);
     socket.setNoDelay();
-    socket.setTimeout(SILENT_MS, () => socket.destroy(new Error('it has said nothing for a minute')));
-    socket.on('data', (chunk) => this.#spool.add(chunk));
+    // Not `socket.setTimeout`: every acknowledgement would reset that.
+    this.#silence = setInterval(() => {
+      if (!spool.isFull) socket.destroy(new Error('it has sent nothing for a minute'));
+    }, SILENT_MS);
+    socket.on('data', (chunk) => {
+      this.#silence.refresh();
+      spool.add(chunk);
+      if (spool.isFull) socket.pause();
+    });
     socket.on('error', (error) => this.#spool.end(error));
     socket.on('close', () => this.#spool.end(new Error('it has closed the link')));
     if (credentials !== undefined) this.#say('AUTH', ...loginWords(credentials));
@@ -68,15 +74,26 @@ export class SourceLink {
 
   /** Once a second there may be none. Rejects when the link is lost and all that had come was taken, or if the source refuses. */
   async take(): Promise<LinkEvent[]> {
-    return this.#parser.push(await this.#spool.take()).flatMap((event): LinkEvent[] => {
+    const bytes = await this.#spool.take();
+    if (this.#socket.isPaused() && !this.#spool.isFull) {
+      this.#silence.refresh();
+      this.#socket.resume();
+    }
+    return this.#parser.push(bytes).flatMap((event): LinkEvent[] => {
+      // A diskless source starts the stream only after an acknowledgement.
+      if (event.kind === 'file ended') this.#acknowledge();
       if (event.kind !== 'reply') return [event];
       const [word, id = '', offset] = event.text.split(' ');
-      // Not earlier: a source that waits for further replicas waits as long as somebody speaks.
-      if (word === '+FULLRESYNC' || word === '+CONTINUE') this.#acks = setInterval(() => this.#acknowledge(), ACK_MS);
-      if (word === '+FULLRESYNC') return [{ kind: 'whole', position: { id, offset: Number(offset) } }];
+      // Not earlier: traffic from a replica extends the source's `repl-diskless-sync-delay`.
+      if (word === '+FULLRESYNC' || word === '+CONTINUE')
+        this.#acks = setInterval(() => this.#acknowledge(), ACK_MS).unref();
+      if (word === '+FULLRESYNC') {
+        this.applied = 0;
+        return [{ kind: 'whole', position: { id, offset: Number(offset) } }];
+      }
       if (word === '+CONTINUE') return [{ kind: 'further', id }];
       // Old servers do not know all of REPLCONF.
-      if (word.startsWith('-') && !/REPLCONF/i.test(event.text)) throw new RefusedBySource(event.text.slice(1));
+      if (word.startsWith('-') && !/REPLCONF/i.test(event.text)) throw new Error(event.text.slice(1));
       if (--this.#awaited === 0) this.#askForCopy();
       return [];
     });
@@ -97,12 +114,12 @@ export class SourceLink {
   /** Reads nothing more. What has come can still be taken. */
   finish(): void {
     clearInterval(this.#acks);
+    clearInterval(this.#silence);
     this.#socket.destroy();
   }
 
   close(): void {
-    clearInterval(this.#acks);
-    this.#socket.destroy();
+    this.finish();
     this.#spool.close();
   }
 

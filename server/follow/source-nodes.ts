@@ -6,6 +6,7 @@ import { type Layout, layoutOf, type NodeLine, nodeLines } from './masters.js';
 
 /** Who takes longer is not heard this time. */
 const ANSWER_MS = 3000;
+const FIRST_ANSWER_MS = 30_000;
 
 export class SourceNodes {
   /** As it was seen last. */
@@ -21,7 +22,14 @@ export class SourceNodes {
 
   /** Undefined: the server is in no cluster. Rejects if it can't be reached, or refuses. */
   static async of(source: NodeAddress): Promise<SourceNodes | undefined> {
-    const client = await NodeClient.open(source);
+    const late = AbortSignal.timeout(FIRST_ANSWER_MS);
+    return SourceNodes.#discover(source, late).catch((error: unknown) => {
+      throw late.aborted ? new Error(`${source.host}:${source.port} does not answer`) : error;
+    });
+  }
+
+  static async #discover(source: NodeAddress, signal: AbortSignal): Promise<SourceNodes | undefined> {
+    const client = await NodeClient.open(source, signal);
     const ask = async (...words: readonly string[]) => {
       const reply = await client.ask(...words);
       if (reply instanceof Error) throw reply;

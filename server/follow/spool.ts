@@ -1,63 +1,64 @@
 /**
- * Keeps what the source sends until it is needed. A source closes the link to a replica that reads too slowly, so all is read at once:
- * what is too much for the memory waits in a file that has no name.
+ * Buffers what the source sends. A source disconnects a replica that reads too slowly, so everything is read at once: into memory first, and then
+ * into an unlinked file. If the file can't be written, the spool asks for backpressure instead.
  */
-import { closeSync, ftruncateSync, mkdtempSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { randomUUID } from 'node:crypto';
+import { closeSync, ftruncateSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
 const MEMORY_BYTES_MAX = 64 * 1024 * 1024;
 const READ_BYTES = 1024 * 1024;
 
 export class Spool {
+  /** Bytes that have not been taken yet. */
+  waiting = 0;
+  readonly #directory: string;
+  readonly #warn: (message: string) => void;
   readonly #memoryBytesMax: number;
+  /** The bytes are in this order: `#pieces`, the file, `#overflow`. */
   #pieces: Buffer[] = [];
-  #bytes = 0;
+  #overflow: Buffer[] = [];
   #file: number | undefined;
-  /** What was written to the file, and what was read of it. */
+  /** Offsets in the file. */
   #written = 0;
   #read = 0;
+  #hasWarned = false;
   #fault: Error | undefined;
   #isNudged = false;
   #wake: () => void = () => undefined;
 
-  constructor(memoryBytesMax = MEMORY_BYTES_MAX) {
+  constructor(directory: string, warn: (message: string) => void, memoryBytesMax = MEMORY_BYTES_MAX) {
+    this.#directory = directory;
+    this.#warn = warn;
     this.#memoryBytesMax = memoryBytesMax;
   }
 
-  /** Bytes that nobody has taken yet. */
-  get waiting(): number {
-    return this.#bytes + this.#written - this.#read;
+  /** Whether the sender has to pause. */
+  get isFull(): boolean {
+    return this.#overflow.length > 0;
   }
 
   add(chunk: Buffer): void {
-    if (this.#written === 0 && this.#bytes + chunk.length <= this.#memoryBytesMax) {
-      this.#pieces.push(chunk);
-      this.#bytes += chunk.length;
-    } else {
-      this.#file ??= namelessFile();
-      for (let at = 0; at < chunk.length; ) {
-        const count = writeSync(this.#file, chunk, at, chunk.length - at, this.#written);
-        this.#written += count;
-        at += count;
-      }
-    }
+    const fitsMemory = this.#written === 0 && this.waiting + chunk.length <= this.#memoryBytesMax;
+    if (!this.isFull && fitsMemory) this.#pieces.push(chunk);
+    else if (this.isFull || !this.#append(chunk)) this.#overflow.push(chunk);
+    this.waiting += chunk.length;
     this.#wake();
   }
 
-  /** Ends a wait for bytes with none. */
+  /** Makes a waiting `take` return no bytes. */
   nudge(): void {
     this.#isNudged = true;
     this.#wake();
   }
 
-  /** Nothing more comes. Who has taken all gets this error. */
+  /** Nothing more is added. `take` rejects with `fault` after the last bytes. */
   end(fault: Error): void {
     this.#fault ??= fault;
     this.#wake();
   }
 
-  /** The next bytes, when there are some. */
+  /** Waits for the next bytes. */
   async take(): Promise<Buffer> {
     this.#isNudged = false;
     while (this.waiting === 0) {
@@ -67,12 +68,29 @@ export class Spool {
         this.#wake = resolve;
       });
     }
-    if (this.#pieces.length > 0) {
-      const bytes = this.#pieces.length === 1 ? this.#pieces[0] : Buffer.concat(this.#pieces);
-      this.#pieces = [];
-      this.#bytes = 0;
-      return bytes;
-    }
+    const bytes = this.#pieces.length === 0 && this.#written > 0 ? this.#readFile() : this.#readMemory();
+    this.waiting -= bytes.length;
+    return bytes;
+  }
+
+  close(): void {
+    this.end(new Error('the link was closed'));
+    if (this.#file !== undefined) closeSync(this.#file);
+    this.#file = undefined;
+    this.#pieces = [];
+    this.#overflow = [];
+    this.waiting = this.#written = this.#read = 0;
+  }
+
+  #readMemory(): Buffer {
+    const pieces = this.#pieces.length > 0 ? this.#pieces : this.#overflow;
+    let count = 0;
+    for (let bytes = 0; count < pieces.length && bytes < READ_BYTES; count++) bytes += pieces[count].length;
+    const taken = pieces.splice(0, count);
+    return count === 1 ? taken[0] : Buffer.concat(taken);
+  }
+
+  #readFile(): Buffer {
     const bytes = Buffer.allocUnsafe(Math.min(READ_BYTES, this.#written - this.#read));
     const count = readSync(this.#file ?? -1, bytes, 0, bytes.length, this.#read);
     this.#read += count;
@@ -83,18 +101,27 @@ export class Spool {
     return bytes.subarray(0, count);
   }
 
-  close(): void {
-    this.end(new Error('the link was closed'));
-    if (this.#file !== undefined) closeSync(this.#file);
-    this.#file = undefined;
-    this.#pieces = [];
-    this.#bytes = this.#written = this.#read = 0;
+  /** Returns whether the whole chunk is in the file. */
+  #append(chunk: Buffer): boolean {
+    try {
+      this.#file ??= unlinkedFile(this.#directory);
+      for (let at = 0; at < chunk.length; )
+        at += writeSync(this.#file, chunk, at, chunk.length - at, this.#written + at);
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error);
+      if (!this.#hasWarned)
+        this.#warn(`can't write the spool file, so the source has to buffer the backlog: ${reason}`);
+      this.#hasWarned = true;
+      return false;
+    }
+    this.#written += chunk.length;
+    return true;
   }
 }
 
-function namelessFile(): number {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-follow-'));
-  const file = openSync(join(folder, 'waiting'), 'w+', 0o600);
-  rmSync(folder, { recursive: true });
+function unlinkedFile(directory: string): number {
+  const path = join(directory, `cartwheel-spool-${randomUUID()}`);
+  const file = openSync(path, 'wx+', 0o600);
+  unlinkSync(path);
   return file;
 }

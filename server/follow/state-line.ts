@@ -1,19 +1,20 @@
-/** Tells people how far `cartwheel follow` is. */
+/** The progress line of `cartwheel follow`. */
 import { bytesText, countText, durationText } from '../status/amounts.js';
 import type { Paper } from '../status/painter.js';
 import type { Copying } from './copying.js';
-import type { SourceFollower } from './source-follower.js';
 
-const PERIOD_MS = 1000;
-/** Where the output is no terminal, each line stays. */
+const PERIOD_MS = 250;
+/** Without a terminal, a line is printed when the state changes, and otherwise at this interval. */
 const LINE_PERIOD_MS = 10_000;
+/** A busy source alternates between "behind" and "nothing behind". */
+const LINE_PERIOD_MS_MIN = 1000;
 
 export class StateLine {
   readonly #paper: Paper;
   readonly #copying: Copying;
   readonly #timer: NodeJS.Timeout;
-  #states = '';
-  #shownMs = 0;
+  #state = '';
+  #shownMs = performance.now();
 
   constructor(paper: Paper, copying: Copying) {
     this.#paper = paper;
@@ -29,26 +30,29 @@ export class StateLine {
   #show(): void {
     // Its links are closed on purpose then.
     if (this.#copying.isStopped) return;
-    const { followers, target, movingSlots } = this.#copying;
-    const states = [...followers.map(({ state }) => state), movingSlots > 0].join();
-    const nowMs = performance.now();
+    const text = stateText(this.#copying);
+    const state = text.replaceAll(/[\d.,]+ ?\w*/g, '');
     const isTerminal = this.#paper.isTTY === true;
-    if (!isTerminal && states === this.#states && nowMs - this.#shownMs < LINE_PERIOD_MS) return;
-    this.#states = states;
-    this.#shownMs = nowMs;
-    const text = stateText(followers, target.total('written'), movingSlots);
+    const periodMs = isTerminal || state !== this.#state ? LINE_PERIOD_MS_MIN : LINE_PERIOD_MS;
+    if (performance.now() - this.#shownMs < periodMs) return;
+    this.#state = state;
+    this.#shownMs = performance.now();
     this.#paper.write(isTerminal ? `\r${text}\x1b[K` : `${text}\n`);
   }
 }
 
-/** The worst of all links. */
-function stateText(followers: readonly SourceFollower[], keys: number, movingSlots: number): string {
+/** The worst state of all links. */
+function stateText({ followers, target, movingSlots, problem, isFinishing }: Copying): string {
+  if (target.fault !== undefined) return `no link to the cluster: ${target.fault}`;
+  if (followers.length === 0) return "listing the cluster's own keys";
   const lost = followers.find(({ state }) => state === 'connecting');
-  if (lost !== undefined) return `no link to ${lost.address.host}:${lost.address.port}: ${lost.fault || 'connecting'}`;
-  if (followers.some(({ state }) => state === 'copying')) return `copying: ${countText(keys)} keys`;
+  if (lost !== undefined) return `${lost.problem}`;
+  if (followers.some(({ state }) => state === 'copying')) return `copying: ${countText(target.keysWritten)} keys`;
   if (movingSlots > 0) return `slots move at the source: ${countText(movingSlots)}. Wait until they have arrived`;
+  if (problem !== undefined) return `not in sync: ${problem}`;
   const bytes = followers.reduce((sum, { lag }) => sum + lag.bytes, 0);
   const seconds = Math.max(...followers.map(({ lag }) => lag.seconds));
   const behind = bytes === 0 ? 'nothing behind' : `${bytesText(bytes)} and ${durationText(seconds)} behind`;
+  if (isFinishing) return `finishing: ${behind}. A second Ctrl-C exits at once, and clients still only read`;
   return `following: ${behind}. Ctrl-C ends it, and clients write here`;
 }

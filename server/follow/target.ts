@@ -1,61 +1,98 @@
-/** The cluster that follows: connections to one of its nodes, which are opened anew, perhaps to another node, when that node has died. */
+/** The cluster that receives the copy: connections that are reopened when a node dies, and what is known about its keys. */
 import { setTimeout } from 'node:timers/promises';
-import { type ImportCounts, KeyImport } from '../dump-files/import-keys.js';
-import type { NodeClient } from '../dump-files/node-client.js';
+import { KeyImport } from '../dump-files/import-keys.js';
+import type { NodeClient, NodeReply } from '../dump-files/node-client.js';
+import { patiently } from '../dump-files/patience.js';
+import { ExpiryGuard } from './expiry-guard.js';
 import { Unfollowable } from './fault.js';
+import type { KeyspaceRule } from './following.js';
+import type { OwnKeys } from './own-keys.js';
+import { RefusedKeys } from './refused-keys.js';
+import { FUNCTIONS, type PlacedKey } from './touched-keys.js';
 
 const PAUSE_MS = 500;
 
 export class Target {
+  readonly expiry: ExpiryGuard = new ExpiryGuard();
+  readonly refused: RefusedKeys;
+  /** Undefined: the copy is no merge. */
+  own: OwnKeys | undefined;
+  /** Why no node can be reached. Undefined: the last attempt succeeded. */
+  fault: string | undefined;
   readonly #open: () => Promise<NodeClient>;
+  readonly #keyspaces: readonly KeyspaceRule[];
   #client: NodeClient | undefined;
   #opening: Promise<NodeClient> | undefined;
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
   #importing: { readonly client: NodeClient; readonly keys: KeyImport } | undefined;
   readonly #imports: KeyImport[] = [];
   #isClosed = false;
 
-  /** `open`: rejects if no node can be reached now. */
-  constructor(open: () => Promise<NodeClient>) {
+  /** `open` rejects if no node can be reached now. `keyspaces` has the longest prefix first. */
+  constructor(
+    open: () => Promise<NodeClient>,
+    keyspaces: readonly KeyspaceRule[] = [],
+    refused: RefusedKeys = new RefusedKeys(),
+  ) {
     this.#open = open;
+    this.#keyspaces = keyspaces;
+    this.refused = refused;
   }
 
-  /** For commands of the source. Waits until a node can be reached. */
+  /** How many values were written as a whole. */
+  get keysWritten(): number {
+    return this.#imports.reduce((sum, { counts }) => sum + counts.written, 0);
+  }
+
+  keyspaceOf({ name }: PlacedKey): KeyspaceRule | undefined {
+    return this.#keyspaces.find(({ prefix }) => name.toString('latin1', 0, prefix.length) === prefix);
+  }
+
+  /** The connection for commands. Waits until a node can be reached. */
   async client(): Promise<NodeClient> {
     if (this.#client?.isOpen) return this.#client;
     // Several masters may ask at once.
-    this.#opening ??= this.#patient().finally(() => {
+    this.#opening ??= this.#connect().finally(() => {
       this.#opening = undefined;
     });
     this.#client = await this.#opening;
     return this.#client;
   }
 
-  /** Runs what writes keys, one after the other: those of several masters go through one connection. */
+  /** Runs an idempotent command in a database, and retries it after a lost connection or a transient error. */
+  async ask(db: number, ...words: readonly (Buffer | string)[]): Promise<NodeReply> {
+    for (;;) {
+      const client = await this.client();
+      try {
+        // If the database does not exist, the command must not run in the previous one.
+        const selected = await client.ask('SELECT', `${db}`);
+        if (selected instanceof Error) return selected;
+        return await patiently(
+          async () => (await Promise.all([client.ask('SELECT', `${db}`), client.ask(...words)]))[1],
+        );
+      } catch (error) {
+        if (client.isOpen) throw error;
+      }
+    }
+  }
+
+  /** Serializes work that uses `keys`: all masters share one import. */
   alone<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#turn.then(work);
-    this.#turn = done.catch(() => undefined);
+    const done = this.#queue.then(work);
+    this.#queue = done.catch(() => undefined);
     return done;
   }
 
-  /** For keys of the source. They replace what is there. Only for work that runs alone. */
+  /** Writes whole values, which replace existing ones. Returns a new import after a lost connection. Only for work inside `alone`. */
   async keys(): Promise<KeyImport> {
     if (!this.#importing?.client.isOpen) {
-      const client = await this.#patient();
-      this.#importing = { client, keys: new KeyImport(client, true) };
-      this.#imports.push(this.#importing.keys);
+      const client = await this.#connect();
+      const keys = new KeyImport(client, true);
+      keys.onRefused = (entry, reason) => this.refused.add(entry.kind === 'library' ? FUNCTIONS : entry, reason);
+      this.#importing = { client, keys };
+      this.#imports.push(keys);
     }
     return this.#importing.keys;
-  }
-
-  /** How many keys have come to that, on all connections. */
-  total(count: keyof ImportCounts): number {
-    return this.#imports.reduce((sum, { counts }) => sum + counts[count], 0);
-  }
-
-  /** The first errors, with the names of their keys. */
-  get examples(): readonly string[] {
-    return this.#imports.flatMap(({ examples }) => examples);
   }
 
   close(): void {
@@ -64,14 +101,17 @@ export class Target {
     this.#importing?.client.close();
   }
 
-  async #patient(): Promise<NodeClient> {
+  async #connect(): Promise<NodeClient> {
     for (;;) {
-      if (this.#isClosed) throw new Error('this program ends');
-      const client = await this.#open().catch((error: unknown) => {
+      if (this.#isClosed) throw new Unfollowable('the copy has ended');
+      try {
+        const client = await this.#open();
+        this.fault = undefined;
+        return client;
+      } catch (error) {
         if (error instanceof Unfollowable) throw error;
-        return undefined;
-      });
-      if (client !== undefined) return client;
+        this.fault = error instanceof Error ? error.message : String(error);
+      }
       await setTimeout(PAUSE_MS);
     }
   }

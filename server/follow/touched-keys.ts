@@ -1,8 +1,7 @@
-/** Which keys a command of the source concerns. */
+/** Finds the keys of a command in the replication stream. */
 import { keyPositions } from '../catalogue/described-command.js';
-import { type RedisCommand, redisCommand } from '../catalogue/redis-commands.js';
+import { redisCommand } from '../catalogue/redis-commands.js';
 import type { NodeReply } from '../dump-files/node-client.js';
-import { type SourceCommand, wordsOf } from './source-parser.js';
 
 /** A key in a database. */
 export interface PlacedKey {
@@ -10,48 +9,58 @@ export interface PlacedKey {
   readonly name: Buffer;
 }
 
-/** `all`: it concerns every key, or it is not known which. */
-export type Touched = readonly PlacedKey[] | 'all';
+/** Stands for all function libraries wherever keys are tracked. */
+export const FUNCTIONS: PlacedKey = { db: -1, name: Buffer.alloc(0) };
 
-const ABOUT_ALL: readonly string[] = ['flushall', 'flushdb', 'swapdb'];
-const KEYLESS: readonly string[] = ['multi', 'exec', 'select', 'ping', 'replconf', 'publish', 'spublish', 'function'];
+const KEYLESS: readonly string[] = ['publish', 'spublish', 'flushall', 'flushdb', 'swapdb', 'script'];
+const COLLECTION_GROUPS: readonly string[] = ['hash', 'list', 'set', 'sorted-set', 'stream'];
+const NO_KEYS = /no key arguments|invalid arguments/i;
 
 export class TouchedKeys {
   readonly #ask: (...words: Buffer[]) => Promise<NodeReply>;
-  readonly #rows = new Map<string, RedisCommand | undefined>();
+  /** Undefined for a command whose keys only the source can find. */
+  readonly #rows = new Map<string, Parameters<typeof keyPositions>[0] | undefined>();
 
-  /** `ask`: of the source, which knows commands that others do not. */
+  /** `ask` sends a command to the source. */
   constructor(ask: (...words: Buffer[]) => Promise<NodeReply>) {
     this.#ask = ask;
   }
 
-  /** `db`: in which the first of them runs. */
-  async of(commands: readonly Pick<SourceCommand, 'name' | 'bytes'>[], db: number): Promise<Touched> {
-    const touched: PlacedKey[] = [];
-    let selected = db;
-    for (const command of commands) {
-      if (ABOUT_ALL.includes(command.name)) return 'all';
-      if (command.name === 'select') selected = Number(wordsOf(command)[1]);
-      if (KEYLESS.includes(command.name)) continue;
-      const words = wordsOf(command);
-      for (const name of await this.#keysOf(command.name, words)) {
-        touched.push({ db: selected, name });
-        const other = otherDatabase(command.name, words);
-        if (other !== undefined) touched.push({ db: other, name });
-      }
-    }
-    return touched;
+  /** `name`: in lower case. `db`: the selected database. Rejects if the source is needed and does not answer. */
+  async of(name: string, words: readonly Buffer[], db: number): Promise<readonly PlacedKey[]> {
+    if (name === 'function') return [FUNCTIONS];
+    if (KEYLESS.includes(name)) return [];
+    // The key of every `XGROUP` subcommand follows the subcommand.
+    const names = name === 'xgroup' ? [words[2]] : (this.#knownKeys(name, words) ?? (await this.#askKeys(words)));
+    const other = otherDatabase(name, words);
+    return (other === undefined ? [db] : [db, other]).flatMap((each) => names.map((key) => ({ db: each, name: key })));
   }
 
-  async #keysOf(name: string, words: readonly Buffer[]): Promise<readonly Buffer[]> {
-    if (!this.#rows.has(name)) this.#rows.set(name, redisCommand(name));
+  #knownKeys(name: string, words: readonly Buffer[]): readonly Buffer[] | undefined {
+    if (!this.#rows.has(name)) {
+      const row = redisCommand(name);
+      const isPlain = row?.keys !== undefined && !row.flags.includes('movablekeys');
+      this.#rows.set(name, isPlain ? { ...row, name, summary: '', complexity: '', run: undefined } : undefined);
+    }
     const row = this.#rows.get(name);
-    const isPlain = row?.keys !== undefined && !row.flags.includes('movablekeys');
-    const positions = isPlain ? keyPositions({ ...row, name, summary: '', complexity: '', run: undefined }, words) : [];
-    if (positions !== undefined && positions.length > 0) return positions.map((at) => words[at]);
+    const positions = row && keyPositions(row, words);
+    return positions === undefined || positions.length === 0 ? undefined : positions.map((at) => words[at]);
+  }
+
+  async #askKeys(words: readonly Buffer[]): Promise<readonly Buffer[]> {
     const reply = await this.#ask(Buffer.from('COMMAND'), Buffer.from('GETKEYS'), ...words);
+    if (reply instanceof Error && !NO_KEYS.test(reply.message)) throw reply;
     return Array.isArray(reply) ? reply.filter((key) => Buffer.isBuffer(key)) : [];
   }
+}
+
+const collectionCommands = new Map<string, boolean>();
+
+/** Whether a command works only on hashes, lists, sets, sorted sets or streams. */
+export function isCollectionCommand(name: string): boolean {
+  const known = collectionCommands.get(name) ?? COLLECTION_GROUPS.includes(redisCommand(name)?.group ?? '');
+  collectionCommands.set(name, known);
+  return known;
 }
 
 /** `MOVE key db`, and `COPY from to DB db`. */
@@ -67,7 +76,7 @@ export function keyOfId(id: string): PlacedKey {
   return { db: Number(id.slice(0, at)), name: Buffer.from(id.slice(at + 1), 'latin1') };
 }
 
-/** The same for the same key, and for no other. */
+/** A string that identifies a key. */
 export function keyId({ db, name }: PlacedKey): string {
   return `${db} ${name.toString('latin1')}`;
 }

@@ -1,39 +1,59 @@
-/** Writes values that were read from the source in the place of what is here. */
-import { isPassing, patiently } from '../dump-files/patience.js';
+/** Replaces keys of the cluster with values that were read from the source. */
+import type { KeyImport } from '../dump-files/import-keys.js';
 import { foreignKind } from '../rdb/foreign-values.js';
 import { unsealed } from '../rdb/payload.js';
+import { Unfollowable } from './fault.js';
 import type { Target } from './target.js';
 import type { ReadValue } from './value-reader.js';
 
-const NOTHING = Buffer.alloc(0);
-
-/** False: it is not known what was written, because a node has died. It may select another database on the connection for commands. */
+/** Resolves to false if the connection was lost and the outcome is unknown. Keys that the cluster refuses go to `target.refused`. */
 export function writeValues(target: Target, values: readonly ReadValue[]): Promise<boolean> {
-  return target.alone(() => write(target, values)).catch(() => false);
+  return target.alone(async () => {
+    const keys = await target.keys();
+    try {
+      // The snapshot of another master may have an older value in flight.
+      await keys.end();
+      await target.refused.rewrite(
+        values.map(({ key }) => key),
+        () => write(target, keys, values),
+      );
+      return true;
+    } catch (error) {
+      if ((await target.keys()) !== keys) return false;
+      throw new Unfollowable(error instanceof Error ? error.message : String(error));
+    }
+  });
 }
 
-async function write(target: Target, values: readonly ReadValue[]): Promise<boolean> {
-  const keys = await target.keys();
-  // The file of another master may have an older value under way.
-  await keys.end();
-  const gone = new Map<number, Buffer[]>();
-  for (const { key, payload, expiryMs } of values) {
-    const isThere = payload !== undefined && (expiryMs === 0 || expiryMs > Date.now());
-    const { bytes, version } = (isThere && unsealed(payload)) || { bytes: NOTHING, version: 0 };
-    // There are no values of modules here.
-    if (bytes.length === 0 || foreignKind({ type: bytes[0], version }) !== undefined) {
-      gone.set(key.db, [...(gone.get(key.db) ?? []), key.name]);
-    } else {
-      await keys.take({ kind: 'key', ...key, type: bytes[0], value: bytes.subarray(1), version, expiryMs });
-    }
+async function write(target: Target, keys: KeyImport, values: readonly ReadValue[]): Promise<void> {
+  target.own?.release(values.flatMap(({ key, payload }) => (payload === undefined ? [] : key)));
+  const deleted = new Map<number, Buffer[]>();
+  for (const value of values) {
+    const { db, name } = value.key;
+    if ((await writeValue(target, keys, value)) || target.own?.has(value.key)) continue;
+    deleted.set(db, [...(deleted.get(db) ?? []), name]);
   }
   await keys.end();
-  const client = await target.client();
-  for (const [db, names] of gone) {
-    const reply = await patiently(
-      async () => (await Promise.all([client.ask('SELECT', `${db}`), client.ask('DEL', ...names)]))[1],
-    );
-    if (reply instanceof Error && isPassing(reply)) return false;
+  for (const [db, names] of deleted) {
+    const reply = await target.ask(db, 'DEL', ...names);
+    if (reply instanceof Error) for (const name of names) target.refused.add({ db, name }, reply.message);
   }
+}
+
+/** Resolves to false if there is no value to write, so that the key has to be deleted. */
+async function writeValue(target: Target, keys: KeyImport, { key, payload, expiryMs }: ReadValue): Promise<boolean> {
+  if (payload === undefined) return false;
+  const body = unsealed(payload);
+  if (body === undefined) {
+    target.refused.add(key, 'its DUMP payload has an unknown version or a wrong checksum');
+    return false;
+  }
+  const form = { type: body.bytes[0], version: body.version };
+  target.expiry.noteValue(key.name, expiryMs, form);
+  if (foreignKind(form) !== undefined) {
+    target.refused.add(key, 'its type belongs to a module');
+    return false;
+  }
+  await keys.take({ kind: 'key', ...key, ...form, value: body.bytes.subarray(1), expiryMs });
   return true;
 }

@@ -1,13 +1,19 @@
-/** Moving from a Redis Cluster that changes meanwhile: slots move, masters come and go, and replicas take their places. */
-import { spawn } from 'node:child_process';
+/** Moving from a Redis Cluster that changes meanwhile: slots move, masters come and go, and replicas are promoted. */
 import test, { type ExecutionContext } from 'ava';
-import { Redis } from 'ioredis';
-import { NODE_PROGRAM, nodeFlags } from '../../scripts/processes/node-start.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { connectEmptied, FollowRun, untilInfo } from './migration/follow-fixtures.js';
 import { READY_MS, TestCluster } from './processes.js';
 import { SourceCluster, TAGS } from './source-cluster.js';
 
-test.serial('the copy is exact though slots move and masters are replaced, without beginning anew', async (t) => {
+let cluster: TestCluster;
+
+test.before(async () => {
+  cluster = await TestCluster.start({ nodeCount: 1 });
+});
+
+test.after.always(() => cluster.close());
+
+test.serial('the copy is exact though slots move and masters are replaced, without a second full copy', async (t) => {
   const { source, follow, untilEqual } = await bothSides(t);
   const [first, second] = source.masters;
   const [heir, otherHeir] = await Promise.all([source.addReplica(first), source.addReplica(second)]);
@@ -25,11 +31,11 @@ test.serial('the copy is exact though slots move and masters are replaced, witho
   const added = await source.addMaster();
   await source.moveSlots(TAGS.slice(2, 5), added);
   await untilEqual(program);
-  t.notRegex(program.said(), /anew/);
-  t.is(await program.end('SIGINT'), 0, program.said());
+  t.notRegex(program.output, /copying everything again/);
+  t.is(await program.end('SIGINT'), 0, program.output);
 });
 
-test.serial('slots may move during the first copy and while nobody follows, and a master may be flushed', async (t) => {
+test.serial('slots may move during the first copy and while follow is down, and a master may be flushed', async (t) => {
   const { source, follow, untilEqual } = await bothSides(t);
   const [first, second] = source.masters;
   await source.write();
@@ -43,7 +49,7 @@ test.serial('slots may move during the first copy and while nobody follows, and 
 
   await second.client.flushall();
   await untilEqual(program);
-  t.regex(program.said(), /a master of the source was flushed: all has to be copied anew/);
+  t.regex(program.output, /a master of the source was flushed: copying everything again/);
 });
 
 test.serial('an end while a slot moves, or while a master is dead, is no success', async (t) => {
@@ -53,15 +59,25 @@ test.serial('an end while a slot moves, or while a master is dead, is no success
   await untilEqual(moving);
   const finish = await source.beginMove(TAGS[0]);
   t.is(await moving.end('SIGINT'), 1);
-  t.regex(moving.said(), /the copy may not be complete: slots of the source were moving at the end/);
+  t.regex(moving.output, /the copy may not be complete: slots of the source were moving at the end/);
 
   await finish();
   const lost = follow('--replace');
   await untilEqual(lost);
   await second.redis.stop();
-  await waitUntil('it tells of the link', READY_MS, () => lost.lastLine().startsWith('no link') || lost.said());
+  await lost.until(/^no link/);
   t.is(await lost.end('SIGINT'), 1);
-  t.regex(lost.said(), /the copy may not be complete: there was no link to 127.0.0.1:\d+ at the end/);
+  t.regex(lost.output, /the copy may not be complete: there was no link to 127.0.0.1:\d+ at the end/);
+});
+
+test.serial('REPLICAOF follows all masters of a Redis Cluster', async (t) => {
+  const { source, ours } = await bothSides(t);
+  await source.addMaster().then((third) => source.moveSlots(TAGS.slice(0, 3), third));
+  await source.write();
+  t.is(await ours.call('REPLICAOF', '127.0.0.1', source.masters[1].redis.port), 'OK');
+  await untilInfo(ours, /master_link_status:up/);
+  await source.write();
+  await waitUntil('the copy is equal', READY_MS, async () => (await source.differenceTo(ours)) ?? true, 200);
 });
 
 test.serial('MIGRATE of a node of a Redis Cluster brings its keys here', async (t) => {
@@ -78,30 +94,12 @@ test.serial('MIGRATE of a node of a Redis Cluster brings its keys here', async (
 async function bothSides(t: ExecutionContext) {
   const source = new SourceCluster();
   t.teardown(() => source.close());
-  const [cluster] = await Promise.all([TestCluster.start({ nodeCount: 1 }), source.start()]);
-  const ours = new Redis(cluster.node(0).port, '127.0.0.1');
-  t.teardown(async () => {
-    ours.disconnect();
-    await cluster.close();
-  });
-  const follow = (...options: readonly string[]) => {
-    const url = `redis://127.0.0.1:${source.masters[0].redis.port}`;
-    const args = [...nodeFlags(), NODE_PROGRAM, 'follow', url, '--port', `${cluster.node(0).port}`, ...options];
-    const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'] });
-    t.teardown(() => child.kill('SIGKILL'));
-    let said = '';
-    child.stderr.on('data', (text) => {
-      said += text;
-    });
-    const ended = new Promise((resolve) => child.on('close', resolve));
-    const end = (signal: NodeJS.Signals): Promise<unknown> => {
-      child.kill(signal);
-      return ended;
-    };
-    return { said: () => said, lastLine: () => said.trimEnd().split('\n').at(-1) ?? '', end };
-  };
+  const { port } = cluster.node(0);
+  const [ours] = await Promise.all([connectEmptied(t, port), source.start()]);
+  const follow = (...options: readonly string[]): FollowRun =>
+    new FollowRun(t, `redis://127.0.0.1:${source.masters[0].redis.port}`, port, options);
   /** Writes once more, and waits until all is here and no slot moves. */
-  const untilEqual = async (program: ReturnType<typeof follow>): Promise<void> => {
+  const untilEqual = async (program: FollowRun): Promise<void> => {
     await source.write();
     await waitUntil(
       'the copy is equal',
@@ -109,7 +107,7 @@ async function bothSides(t: ExecutionContext) {
       async () => {
         const difference = await source.differenceTo(ours);
         return (
-          (difference === undefined && program.lastLine().startsWith('following')) || `${difference}; ${program.said()}`
+          (difference === undefined && program.lastLine.startsWith('following')) || `${difference}; ${program.output}`
         );
       },
       200,

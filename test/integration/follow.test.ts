@@ -1,28 +1,26 @@
 /** Moving from a running Redis: `REPLICAOF` and `cartwheel follow`, while clients write to the source and things break. */
-import { spawn } from 'node:child_process';
 import test, { type ExecutionContext } from 'ava';
-import { Cluster, Redis } from 'ioredis';
-import { NODE_PROGRAM, nodeFlags } from '../../scripts/processes/node-start.js';
-import { freePorts } from '../../scripts/processes/ports.js';
+import type { Redis } from 'ioredis';
 import { waitUntil } from '../../scripts/processes/wait.js';
-import { RedisProcess } from '../commands/redis-process.js';
-import { READY_MS, runProgram, TestCluster } from './processes.js';
+import { byMode } from '../run-mode.js';
+import { connect, connectEmptied, FollowRun, startSource } from './migration/follow-fixtures.js';
+import { READY_MS, TestCluster } from './processes.js';
 
-const PROGRAM = [...nodeFlags(), NODE_PROGRAM];
-/** So many keys of each kind are written again and again. */
-const KEYS = 20;
-/** Of three masters. */
-const SLOT_RANGES = [
-  ['0', '5000'],
-  ['5001', '10000'],
-  ['10001', '16383'],
-];
-const MANY = Array.from({ length: 300 }, (_, index) => index);
+/** How many keys of each type are written in every pass. */
+const KEYS = byMode(4, 20);
 /** Between passes, so that the source is not faster than a copy can be. */
 const PAUSE_MS = 200;
 
+let cluster: TestCluster;
+
+test.before(async () => {
+  cluster = await TestCluster.start();
+});
+
+test.after.always(() => cluster.close());
+
 test.serial('a copy is exact though the link, a node and the source break while clients write', async (t) => {
-  const { cluster, redis, theirs, ours } = await bothSides(t);
+  const { redis, theirs, ours } = await bothSides(t);
   const writer = new Writer(theirs);
   await writer.pass(10);
   const [first, second, third] = ours;
@@ -59,89 +57,37 @@ test.serial('a copy is exact though the link, a node and the source break while 
   t.is(await third.get('key'), 'of ours');
 });
 
-test.serial('cartwheel follow goes on where it was killed, and ends by Ctrl-C', async (t) => {
-  const { cluster, redis, theirs, ours } = await bothSides(t);
+test.serial('cartwheel follow resumes after it was killed, survives the named node, and ends on Ctrl-C', async (t) => {
+  const { redis, theirs, ours } = await bothSides(t);
   const [, , third] = ours;
-  const [port = 0] = cluster.ports;
+  const { port } = cluster.node(0);
   const writer = new Writer(theirs);
   await writer.pass(10);
-  const args = [...PROGRAM, 'follow', `redis://127.0.0.1:${redis.port}`, '--port', `${port}`];
   await third.set('there', 'before');
-  t.regex((await runProgram(process.execPath, args)).errorOutput, /this cluster has keys: --replace deletes them/);
+  const refused = new FollowRun(t, redis.url, port);
+  t.is(await refused.ended, 1);
+  t.regex(refused.output, /this cluster has keys: --replace deletes them/);
 
-  const killed = spawn(process.execPath, [...args, '--replace'], { stdio: 'ignore' });
-  t.teardown(() => killed.kill('SIGKILL'));
+  const killed = new FollowRun(t, redis.url, port, ['--replace']);
   await writer.untilFollowed(third);
   await untilNoted(third, redis.port);
-  killed.kill('SIGKILL');
-  await writer.pass(10);
-  const going = spawn(process.execPath, args, { stdio: 'ignore' });
-  t.teardown(() => going.kill('SIGKILL'));
-  const ended = new Promise((resolve) => going.on('exit', resolve));
+  await killed.end('SIGKILL');
+  await writer.pass(3);
+  const run = new FollowRun(t, redis.url, port);
   await writer.untilFollowed(third);
-  t.is(await third.exists('there'), 0);
+  await Promise.all([cluster.node(0).kill(), writer.pass(3)]);
+  await writer.untilFollowed(third);
+  t.is(await run.end(), 0, run.output);
   t.deepEqual(await contentOf(third), await contentOf(theirs));
   t.regex(await theirs.info('stats'), /^sync_full:1\r$/m);
-  going.kill('SIGINT');
-  t.is(await ended, 0);
   t.is(await third.set('key', 'of ours'), 'OK');
 });
 
-test.serial('all masters of a Redis Cluster are followed', async (t) => {
-  const busPorts = await freePorts(SLOT_RANGES.length);
-  const [cluster, ...masters] = await Promise.all([
-    TestCluster.start({ nodeCount: 1 }),
-    ...busPorts.map((port) => RedisProcess.start(['--cluster-enabled', 'yes', '--cluster-port', `${port}`])),
-  ]);
-  const clients = masters.map(({ port }) => new Redis(port));
-  const [ours, theirs] = [new Redis(cluster.node(0).port), new Cluster([{ host: '127.0.0.1', port: masters[0].port }])];
-  t.teardown(async () => {
-    for (const client of [ours, theirs, ...clients]) client.disconnect();
-    await Promise.all([cluster, ...masters].map((one) => ('close' in one ? one.close() : one.stop())));
-  });
-  for (const [at, client] of clients.entries()) {
-    await client.call('CLUSTER', 'ADDSLOTSRANGE', ...SLOT_RANGES[at]);
-    await client.call('CLUSTER', 'MEET', '127.0.0.1', masters[0].port, busPorts[0]);
-  }
-  for (const client of clients) {
-    await waitUntil('the masters know each other', READY_MS, async () => {
-      return (
-        /cluster_state:ok.*cluster_known_nodes:3/s.test(String(await client.call('CLUSTER', 'INFO'))) || 'they do not'
-      );
-    });
-  }
-  const write = (): Promise<unknown> => Promise.all(MANY.map((key) => theirs.incr(`key ${key}`)));
-  await write();
-  t.is(await ours.call('REPLICAOF', '127.0.0.1', masters[1].port), 'OK');
-  for (let passes = 2; passes <= 4; passes++) {
-    await write();
-    await waitUntil('all has come', READY_MS, async () => {
-      const counts = await ours.mget(MANY.map((key) => `key ${key}`));
-      return counts.every((count) => count === `${passes}`) || `the counts are ${[...new Set(counts)]}`;
-    });
-  }
-});
-
-/** A cluster, a Redis, and a client of each node. */
+/** A new Redis, and a client of each node of the emptied cluster. */
 async function bothSides(t: ExecutionContext) {
-  const [cluster, redis] = await Promise.all([
-    TestCluster.start(),
-    RedisProcess.start([
-      '--enable-debug-command',
-      'yes',
-      '--repl-diskless-sync-delay',
-      '0',
-      '--repl-backlog-size',
-      '100mb',
-    ]),
-  ]);
-  const theirs = new Redis(redis.port);
-  const ours = cluster.ports.map((port) => new Redis(port, { maxRetriesPerRequest: null }));
-  t.teardown(async () => {
-    for (const client of [theirs, ...ours]) client.disconnect();
-    await Promise.all([cluster.close(), redis.stop()]);
-  });
-  return { cluster, redis, theirs, ours };
+  const redis = await startSource(t, ['--enable-debug-command', 'yes']);
+  await connectEmptied(t, cluster.node(0).port);
+  return { redis, theirs: redis.client, ours: cluster.ports.map((port) => connect(t, port)) };
 }
 
 /** Writes to the source what a wrong copy would show: nearly all of it counts twice if it is repeated. */

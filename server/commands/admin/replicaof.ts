@@ -1,8 +1,9 @@
 /** `REPLICAOF`, `ROLE`, and `DYNAMO FOLLOW`, by which `cartwheel follow` tells the cluster what it copies. */
 import type { ArgumentRow } from '../../catalogue/described-command.js';
-import type { FollowedSource, FollowNote } from '../../follow/following.js';
+import type { FollowedSource, FollowNote, KeyspaceRule } from '../../follow/following.js';
 import { linkState, offsetOf } from '../../follow/link-state.js';
 import { isOfCluster } from '../../follow/own-addresses.js';
+import { refusalText } from '../../follow/refused-keys.js';
 import type { Server } from '../../server.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
@@ -21,10 +22,21 @@ const TAKEN_OVER = 'ERR the cluster does not follow this any more';
 function replicaof(call: Call): void {
   const { server, args, slot } = call;
   if (args.length === 3 && keyword(args[1]) === 'NO' && keyword(args[2]) === 'ONE') {
+    warnIfOutOfSync(server);
     answerOnceTold(call, server.following.source && server.following.end(), () => slot.out.ok());
     return;
   }
   begin(call, 1, server.node.membership.self.id, () => slot.out.ok());
+}
+
+/** The note is deleted when following ends, so the log keeps what it said. */
+function warnIfOutOfSync({ following: { source, note }, clock, log }: Server): void {
+  if (source?.by === undefined || linkState(note, clock.nowMs()) === 'following') return;
+  const refused = (note?.refused?.keys ?? []).map((key) => refusalText(...key)).join('; ');
+  log.warn(
+    { reason: note?.problem ?? 'no recent report', refused },
+    'REPLICAOF NO ONE ended a copy that may be incomplete',
+  );
 }
 
 /** What the arguments from `at` on say. `by`: the node that copies by itself. */
@@ -59,8 +71,8 @@ function begin(call: Call, at: number, by: string | undefined, answer: () => voi
   });
 }
 
-function isSame(source: FollowedSource | undefined, { host, port, by }: Omit<FollowedSource, 'id'>): boolean {
-  return source?.host === host && source.port === port && source.by === by;
+function isSame(source: FollowedSource | undefined, { host, port, by, merges }: Omit<FollowedSource, 'id'>): boolean {
+  return source?.host === host && source.port === port && source.by === by && source.merges === merges;
 }
 
 /** Why the cluster does not begin to copy that. */
@@ -113,7 +125,8 @@ function follow(call: Call) {
   const { following } = server;
   const word = keyword(args[2]);
   if (word === '' && args.length === 2) {
-    slot.out.bulkText(JSON.stringify({ source: following.source, note: following.note }));
+    const state = { source: following.source, note: following.note, keyspaces: keyspaceRules(server) };
+    slot.out.bulk(Buffer.from(JSON.stringify(state)));
     slot.complete();
   } else if (word === 'BEGIN') {
     begin(call, 3, undefined, () => slot.out.bulkText(following.id ?? ''));
@@ -128,8 +141,21 @@ function follow(call: Call) {
   } else {
     const note = noteIn(args[4]);
     if (note === undefined) return refuse(server, slot, SYNTAX_ERROR);
-    answerOnceTold(call, following.tell(note), () => slot.out.ok());
+    // The copying process may run on a machine with another clock.
+    const atMs = note.atMs === 0 ? 0 : server.clock.nowMs();
+    answerOnceTold(call, following.tell({ ...note, atMs }), () => slot.out.ok());
   }
+}
+
+/** Longest prefix first. Empty if no keyspace needs special handling. */
+function keyspaceRules({ node }: Server): KeyspaceRule[] {
+  const strict = node.strict.figures().keyspaces.map(({ prefix }) => prefix);
+  const rules = node.keyspaces.rows().map((row) => ({
+    prefix: row.prefix,
+    isStrict: row.strict === true || strict.includes(row.prefix),
+    keepsSiblings: row.reconcile === 'siblings',
+  }));
+  return rules.some(({ isStrict, keepsSiblings }) => isStrict || keepsSiblings) ? rules : [];
 }
 
 function noteIn(text: Buffer | undefined): FollowNote | undefined {

@@ -7,10 +7,11 @@ import type { NodeClient, NodeReply } from '../../../server/dump-files/node-clie
 import { ClusterKeys } from '../../../server/follow/cluster-keys.js';
 import { Replay } from '../../../server/follow/replay.js';
 import { type SourceCommand, wordsOf } from '../../../server/follow/source-parser.js';
-import type { Target } from '../../../server/follow/target.js';
+import { Target } from '../../../server/follow/target.js';
 import { type PlacedKey, TouchedKeys } from '../../../server/follow/touched-keys.js';
 import type { ReadValue, ValueReader } from '../../../server/follow/value-reader.js';
 import { sealed } from '../../../server/rdb/payload.js';
+import { byMode, SEED } from '../../run-mode.js';
 
 const KEYS = ['{a}1', '{a}2', '{b}1'];
 const slotOfName = (key: string): Slot => slotOf(Buffer.from(key));
@@ -60,6 +61,7 @@ class Sides {
 
   constructor() {
     const client = {
+      isOpen: true,
       ask: async (...words: unknown[]) => this.#answer(words.map(String)),
       pass: async (bytes: Buffer) => this.#answer(wordsOf({ bytes }).map(String)),
     } as unknown as NodeClient;
@@ -67,15 +69,14 @@ class Sides {
       take: async ({ name, value }: { name: Buffer; value: Buffer }) => this.ours.set(String(name), value[0]),
       end: async () => undefined,
     } as unknown as KeyImport;
-    const alone = (work: () => Promise<unknown>) => work();
-    this.target = { client: async () => client, keys: async () => keys, alone } as unknown as Target;
+    this.target = Object.assign(new Target(async () => client), { keys: async () => keys });
     this.masters.push(new Master(0, this), new Master(1, this));
     for (const key of KEYS) this.keys.slots.settle(slotOfName(key), this.masters[0]);
   }
 
   #answer(words: string[]): NodeReply {
-    if (words[0] === 'multi') this.#queue = [];
-    else if (words[0] === 'exec') {
+    if (words[0] === 'MULTI') this.#queue = [];
+    else if (words[0] === 'EXEC') {
       const queue = this.#queue ?? [];
       this.#queue = undefined;
       return queue.map((each) => run(this.ours, each));
@@ -122,5 +123,5 @@ test('each key ends as it is at the source, in whatever order its masters are he
     await catchUp();
     t.deepEqual(new Map([...ours].sort()), new Map(masters.flatMap(({ counts }) => [...counts]).sort()));
   });
-  await fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: byMode(150, 2000), seed: SEED });
 });

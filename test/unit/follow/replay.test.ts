@@ -3,7 +3,7 @@ import type { KeyImport } from '../../../server/dump-files/import-keys.js';
 import type { NodeClient, NodeReply } from '../../../server/dump-files/node-client.js';
 import { Replay } from '../../../server/follow/replay.js';
 import { type SourceCommand, wordsOf } from '../../../server/follow/source-parser.js';
-import type { Target } from '../../../server/follow/target.js';
+import { Target } from '../../../server/follow/target.js';
 import { TouchedKeys } from '../../../server/follow/touched-keys.js';
 import type { ValueReader } from '../../../server/follow/value-reader.js';
 import { sealed } from '../../../server/rdb/payload.js';
@@ -21,7 +21,7 @@ class Sides {
   /** The source runs a command, and sends it. */
   write(...words: string[]): SourceCommand {
     const [name, key] = words;
-    if (name !== 'multi' && name !== 'exec') this.theirs.set(key, (this.theirs.get(key) ?? 0) + 1);
+    if (name.endsWith('incr')) this.theirs.set(key, (this.theirs.get(key) ?? 0) + 1);
     const text = words.map((word) => `$${word.length}\r\n${word}\r\n`).join('');
     const bytes = Buffer.from(`*${words.length}\r\n${text}`);
     this.#offset += bytes.length;
@@ -30,18 +30,15 @@ class Sides {
 
   replay(wasRunUntil = 0): Replay {
     const client = {
-      ask: async () => Buffer.from('OK'),
+      isOpen: true,
+      ask: async (name: string) => (/MULTI|EXEC/.test(name) ? this.#answer([name.toLowerCase()]) : Buffer.from('OK')),
       pass: async (bytes: Buffer) => this.#answer(wordsOf({ bytes }).map(String)),
     } as unknown as NodeClient;
     const keys = {
       take: async ({ name, value }: { name: Buffer; value: Buffer }) => this.ours.set(String(name), value[0]),
       end: async () => undefined,
     } as unknown as KeyImport;
-    const target = {
-      client: async () => client,
-      keys: async () => keys,
-      alone: (work: () => Promise<unknown>) => work(),
-    } as unknown as Target;
+    const target = Object.assign(new Target(async () => client), { keys: async () => keys });
     const reader = {
       read: async (key: { readonly db: number; readonly name: Buffer }) => {
         this.reads.push(String(key.name));
@@ -56,6 +53,7 @@ class Sides {
   #answer([name, key]: readonly string[]): NodeReply {
     if (name === 'multi') this.#queue = [];
     else if (name === 'exec') return this.#execute(this.#queue ?? []);
+    else if (name === 'flushdb') return Buffer.from('OK');
     else if (name === 'json.incr') return new Error("ERR unknown command 'json.incr'");
     else if (this.#queue === undefined) return this.#execute([key]);
     else this.#queue.push(key);
@@ -127,4 +125,16 @@ test('the keys of unknown commands are read, and the commands counted', async (t
   }
   t.deepEqual(sides.ours, sides.theirs);
   t.deepEqual([...replay.unknown], [['json.incr', 2]]);
+});
+
+test('a flush of another database does not make a value that was read ahead count twice', async (t) => {
+  const sides = new Sides();
+  const replay = sides.replay();
+  sides.next = { reply: new Error('INDOUBT a write may still persist'), hasRun: true };
+  await replay.take(sides.write('incr', 'a'));
+  const late = [['select', '1'], ['flushdb'], ['select', '0'], ['incr', 'a']].map((words) => sides.write(...words));
+  await replay.settle();
+  for (const command of late) await replay.take(command);
+  await replay.settle();
+  t.is(sides.ours.get('a'), 2);
 });

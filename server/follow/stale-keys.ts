@@ -1,0 +1,100 @@
+/** Keys whose value must be read from the source again, and keys whose value is ahead of the replication stream because it was. */
+import type { Share } from './cluster-keys.js';
+import type { Target } from './target.js';
+import { writeLibraries } from './target-contents.js';
+import { FUNCTIONS, keyId, keyOfId, type PlacedKey } from './touched-keys.js';
+import type { ReadValue, ValueReader } from './value-reader.js';
+import { writeValues } from './write-values.js';
+
+/** Limits of one round of reads. */
+const READ_KEYS_MAX = 512;
+const READ_BYTES = 8 * 1024 * 1024;
+
+export class StaleKeys {
+  /** How many values were read. */
+  keysRead = 0;
+  readonly #target: Target;
+  readonly #reader: ValueReader;
+  readonly #share: Share | undefined;
+  readonly #stale = new Map<string, PlacedKey>();
+  /** For each key that was read, the offset that its value reflects. */
+  readonly #ahead = new Map<string, number>();
+  /** Shrinks after a round of large values. */
+  #roundKeys = READ_KEYS_MAX;
+
+  constructor(target: Target, reader: ValueReader, share: Share | undefined) {
+    this.#target = target;
+    this.#reader = reader;
+    this.#share = share;
+  }
+
+  get size(): number {
+    return this.#stale.size;
+  }
+
+  has(key: PlacedKey): boolean {
+    return this.size > 0 && this.#stale.has(keyId(key));
+  }
+
+  /** Whether the key's value already includes the commands up to `offset`. */
+  includes(key: PlacedKey, offset: number): boolean {
+    return this.#ahead.size > 0 && (this.#ahead.get(keyId(key)) ?? 0) >= offset;
+  }
+
+  /** Copies the names, which may be slices of large buffers. */
+  add(keys: Iterable<PlacedKey>): void {
+    for (const { db, name } of keys) this.#stale.set(keyId({ db, name }), { db, name: Buffer.from(name) });
+  }
+
+  /** A value of this source was written. */
+  holds({ key, offset }: ReadValue): void {
+    const id = keyId(key);
+    // Keeps the map in the order of the offsets.
+    this.#ahead.delete(id);
+    this.#ahead.set(id, offset);
+  }
+
+  /** Forgets the values that the stream has caught up with. */
+  advance(position: number): void {
+    for (const [id, offset] of this.#ahead) {
+      if (offset > position) return;
+      this.#ahead.delete(id);
+    }
+  }
+
+  /** Forgets the values that are ahead of `position` in the chosen databases, and returns their keys. */
+  takeAhead(position: number, isChosen: (db: number) => boolean): PlacedKey[] {
+    this.advance(position);
+    const keys = [...this.#ahead.keys()].map(keyOfId).filter(({ db }) => isChosen(db));
+    for (const key of keys) this.#ahead.delete(keyId(key));
+    return keys;
+  }
+
+  /** Reads and writes the stale keys. Some stay stale if a node dies meanwhile. Rejects if the source can't be reached. */
+  async refresh(): Promise<void> {
+    if (this.has(FUNCTIONS)) {
+      await writeLibraries(this.#target, await this.#reader.ask('FUNCTION', 'DUMP'));
+      this.#stale.delete(keyId(FUNCTIONS));
+    }
+    const keys = [...this.#stale.values()].filter(({ db }) => db !== FUNCTIONS.db);
+    while (keys.length > 0) await this.#refreshRound(keys.splice(0, this.#roundKeys));
+  }
+
+  async #refreshRound(keys: readonly PlacedKey[]): Promise<void> {
+    if (this.#share !== undefined) {
+      await this.#share.renew(keys, (values) => this.#write(values));
+      return;
+    }
+    const values = await Promise.all(keys.map((key) => this.#reader.read(key)));
+    if (await this.#write(values)) for (const value of values) this.holds(value);
+  }
+
+  async #write(values: readonly ReadValue[]): Promise<boolean> {
+    const bytes = values.reduce((sum, { payload }) => sum + (payload?.length ?? 0), 0);
+    this.#roundKeys = Math.ceil(Math.min(READ_KEYS_MAX, (READ_BYTES * values.length) / Math.max(1, bytes)));
+    if (!(await writeValues(this.#target, values))) return false;
+    this.keysRead += values.length;
+    for (const { key } of values) this.#stale.delete(keyId(key));
+    return true;
+  }
+}
