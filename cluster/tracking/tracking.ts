@@ -69,6 +69,11 @@ export class Tracking {
     return this.#heard;
   }
 
+  /** Resolves when the listener was notified of every write that a reachable node had applied before this call. */
+  catchUp(): Promise<unknown> {
+    return this.#listener === undefined ? Promise.resolve() : this.#askAll();
+  }
+
   /** Nobody wants to know any more. */
   end(): void {
     this.#listener = undefined;

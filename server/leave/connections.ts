@@ -1,66 +1,92 @@
 import { NodeClient } from '../dump-files/node-client.js';
 import type { NodeAddress } from '../status/connection-options.js';
 import { accepted } from './faults.js';
+import type { Timeouts } from './limits.js';
 
-/** So often each connection is used at least, so that no server closes it as idle. */
-const PING_MS = 5_000;
-/** A server that does not answer for so long is given up. */
-const SILENCE_MS = 30_000;
+/** Pings per silence timeout. They also keep servers from closing idle connections. */
+const PINGS_PER_TIMEOUT = 6;
 
-/** A connection for each database of each server, opened when it is needed. */
+/** The connections to one end of the copy: one for each database of each server, opened on demand. */
 export class Connections {
   /** Rejects when one of them is lost. */
   readonly lost: Promise<never>;
   #lose: (reason: Error) => void = () => undefined;
-  readonly #clients = new Map<string, Promise<NodeClient>>();
-  /** Since when each has not answered. */
-  readonly #silent = new Map<NodeClient, number>();
-  readonly #pinging = setInterval(() => this.#ping(), PING_MS);
+  readonly #timeouts: Timeouts;
+  readonly #clientName: string | undefined;
+  readonly #shared = new Map<string, Promise<NodeClient>>();
+  readonly #closers: AbortController[] = [];
+  /** The address of each pinged connection, and when its unanswered `PING` was sent. */
+  readonly #pinged = new Map<NodeClient, { readonly server: string; sentMs: number | undefined }>();
+  readonly #pinging: NodeJS.Timeout;
+  #isClosed = false;
 
-  constructor() {
+  /** `clientName` is set on each connection if the server allows it. */
+  constructor(timeouts: Timeouts, clientName?: string) {
+    this.#timeouts = timeouts;
+    this.#clientName = clientName;
+    this.#pinging = setInterval(() => this.#ping(), timeouts.silenceMs / PINGS_PER_TIMEOUT);
     this.lost = new Promise((_, reject) => {
       this.#lose = reject;
     });
     this.lost.catch(() => undefined);
   }
 
-  /** Rejects if the server can't be reached, or has no such database. */
+  /** The shared connection to a database. Rejects if the server can't be reached, or with `Refused` if it has no such database. */
   to(address: NodeAddress, db: number): Promise<NodeClient> {
-    const place = `${address.host}:${address.port}/${db}`;
-    const opening = this.#clients.get(place) ?? this.#open(address, db);
-    this.#clients.set(place, opening);
+    const id = `${address.host}:${address.port}/${db}`;
+    const opening = this.#shared.get(id) ?? this.#openDatabase(address, db);
+    this.#shared.set(id, opening);
     return opening;
   }
 
-  close(): void {
-    clearInterval(this.#pinging);
-    this.#each((client) => client.close());
+  /** Opens a connection for the caller alone, who must watch for silence. `onMessage` gets what is pushed on it. */
+  async open(address: NodeAddress, onMessage: Parameters<NodeClient['listen']>[0]): Promise<NodeClient> {
+    if (this.#isClosed) throw new Error('the connections are closed');
+    const closer = new AbortController();
+    this.#closers.push(closer);
+    const timer = setTimeout(() => closer.abort(), this.#timeouts.connectMs);
+    try {
+      const client = await NodeClient.open(address, closer.signal);
+      if (this.#clientName !== undefined) await client.ask('CLIENT', 'SETNAME', this.#clientName);
+      client.listen(onMessage, this.#lose);
+      return client;
+    } catch (error) {
+      throw closer.signal.aborted ? new Error(`${address.host}:${address.port} does not answer`) : error;
+    } finally {
+      clearTimeout(timer);
+    }
   }
 
-  async #open(address: NodeAddress, db: number): Promise<NodeClient> {
-    const client = await NodeClient.open(address);
-    client.listen(() => undefined, this.#lose);
+  /** Opens a connection for the caller alone, which is pinged. */
+  async openPinged(address: NodeAddress): Promise<NodeClient> {
+    const client = await this.open(address, () => undefined);
+    this.#pinged.set(client, { server: `${address.host}:${address.port}`, sentMs: undefined });
+    return client;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearInterval(this.#pinging);
+    for (const closer of this.#closers) closer.abort();
+  }
+
+  async #openDatabase(address: NodeAddress, db: number): Promise<NodeClient> {
+    const client = await this.openPinged(address);
     if (db > 0) accepted(await client.ask('SELECT', `${db}`));
     return client;
   }
 
-  #each(use: (client: NodeClient) => void): void {
-    for (const opening of this.#clients.values()) opening.then(use, () => undefined);
-  }
-
   #ping(): void {
     const nowMs = performance.now();
-    this.#each((client) => {
-      const sinceMs = this.#silent.get(client);
-      if (sinceMs !== undefined) {
-        if (nowMs - sinceMs > SILENCE_MS) this.#lose(new Error('a server does not answer'));
-        return;
+    for (const [client, ping] of this.#pinged) {
+      if (ping.sentMs === undefined) {
+        ping.sentMs = nowMs;
+        client.ask('PING').then(() => {
+          ping.sentMs = undefined;
+        }, this.#lose);
+      } else if (nowMs - ping.sentMs > this.#timeouts.silenceMs) {
+        this.#lose(new Error(`${ping.server} does not answer`));
       }
-      this.#silent.set(client, nowMs);
-      client.ask('PING').then(
-        () => this.#silent.delete(client),
-        () => undefined,
-      );
-    });
+    }
   }
 }

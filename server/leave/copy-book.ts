@@ -1,24 +1,52 @@
-/** What is known of a copy, over all connections. A key is named by a character for its database and one for each byte. */
+/** The state of a copy that outlives its connections. Keys are named as by `keyOf`. */
 export class CopyBook {
   /** Keys that were written or deleted. */
   copied = 0;
-  /** About how many keys the cluster has. */
+  /** Approximate number of keys in the cluster. */
   total = 0;
-  /** Whether all keys have been copied since the last time that any may have changed. */
+  /** Full passes over the keys that were started. */
+  passes = 0;
+  /** Whether a full pass has completed since notifications were last lost. */
   isComplete = false;
-  /** Why keys were not taken. */
+  /** When a key was last copied, or a scan step or round completed (`performance.now()`). */
+  progressMs = performance.now();
+  /** Keys that could not be read or written, with the error. They are retried. */
   readonly refused = new Map<string, string>();
-  /** Keys of which Redis has only the newest sibling. */
+  /** Keys that the target has only in part, with what is missing. */
+  readonly inexact = new Map<string, string>();
+  /** Keys with siblings, of which the target has the newest. */
   readonly withSiblings = new Set<string>();
-  /** Keys that only the target has had, and that stay. */
-  readonly theirs = new Set<string>();
+  /** With `--merge`: keys that only the target had, and that are kept. */
+  readonly keptKeys = new Set<string>();
+  /** With `--merge`: the function libraries that were copied, which are deleted when the cluster deletes them. */
+  copiedLibraries: readonly string[] = [];
+
+  get differenceCount(): number {
+    return this.refused.size + this.inexact.size;
+  }
+
+  /** One line for each key that differs at the target, with the reason. */
+  *differences(): Generator<string, void> {
+    for (const reasons of [this.refused, this.inexact]) {
+      for (const [key, reason] of reasons) yield `${describeKey(key)}: ${reason}`;
+    }
+  }
 }
 
-/** `name`: with one character for each byte. */
+/** The entry of `refused` for the function libraries. No database has its number. */
+export const LIBRARIES = '\uffff';
+
+/** One character for the database, then `name`, which has one character for each byte. */
 export function keyOf(db: number, name: string): string {
   return String.fromCharCode(db) + name;
 }
 
-export function placeOf(key: string): { readonly db: number; readonly name: Buffer } {
+export function splitKey(key: string): { readonly db: number; readonly name: Buffer } {
   return { db: key.charCodeAt(0), name: Buffer.from(key.slice(1), 'latin1') };
+}
+
+export function describeKey(key: string): string {
+  if (key === LIBRARIES) return 'function libraries';
+  const { db, name } = splitKey(key);
+  return `db ${db} ${JSON.stringify(name.toString())}`;
 }

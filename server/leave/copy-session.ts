@@ -1,209 +1,288 @@
 /**
- * Copies a cluster to a Redis, and then what changes, as long as the connections to both last. Whatever is told of a key, it is read anew and
- * written as it is now. So it does not matter in which order things come, or how often.
+ * Copies a cluster to a Redis, and then its changes, as long as the connections last. A notification only names a key, which is then read
+ * and written as it is now. So the order and the number of notifications don't matter.
  *
  * ```
- *   the cluster tells names of written keys ─┐
- *   a walk over all keys ────────────────────┴─> DueKeys ─> read the key ─> write it, or delete it
+ *   names of written keys ─────┐
+ *   a full pass over the keys ─┴─> DueKeys ─> read the key ─> write it, or delete it
  * ```
- *
- * There is another walk when any key may have changed: after a flush, or when nodes have lost sight of each other.
  */
+import { setMaxListeners } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import type { AskedNode } from '../dump-files/export-keys.js';
-import { isPassing } from '../dump-files/patience.js';
-import { type CopyBook, keyOf, placeOf } from './copy-book.js';
+import { type CopyBook, keyOf, LIBRARIES, splitKey } from './copy-book.js';
 import { DueKeys } from './due-keys.js';
-import { Impossible, Refused } from './faults.js';
-import { readKey, type SentValue } from './read-value.js';
+import { Refused } from './faults.js';
+import { BACKLOG_KEYS_MAX, KEYS_IN_FLIGHT_MAX, RETRY_REFUSED_MS, ROUND_PAUSE_MS, SCANNED_KEYS_MAX } from './limits.js';
+import { firstFieldExpiryMs, readKey, type SentValue } from './read-value.js';
 
-const KEYS_AT_ONCE = 64;
-/** A walk waits while so many keys do. */
-const KEYS_WAITING_MAX = 10_000;
-const LOOK_MS = 500;
-const ROOM_MS = 10;
-/** The cluster tells of each write within a quarter of a second, or that any key may have changed. */
-const TOLD_MS = 1000;
-/** Errors that all other keys would get too. */
-const OF_ALL_KEYS = /^(?:NOPERM|NOAUTH|READONLY|OOM|MISCONF) /;
-/** Stands among the keys. */
-const LIBRARIES = '\ufffflibraries of functions';
+const POLL_MS = 10;
+const SIBLINGS_LOST = 'it has several siblings, and the target holds only the newest';
 
 /** The cluster. */
 export interface CopySource {
-  /** How many keys each database has, about. */
+  /** Resolves when `changed` was called for every write that was acknowledged before this call. */
+  barrier(): Promise<void>;
+  /** The approximate number of keys in each database. */
   sizes(): Promise<readonly number[]>;
+  /** The reply to `FUNCTION DUMP`. */
   libraries(): Promise<Buffer>;
   /** All keys of a database, some of them twice. */
   names(db: number): AsyncIterable<readonly Buffer[]>;
-  /** Asks about keys of that database. */
+  /** A client that has selected this database. */
   database(db: number): Promise<AskedNode>;
 }
 
-/** Who gets its keys. */
+/** The Redis. Its methods reject with `Refused` if only this key, or the libraries, can't be written. */
 export interface CopyTarget {
-  readonly hasExpiringFields: boolean;
-  /** Those in which there may be keys that the cluster does not have any more. */
-  databases(): Promise<readonly number[]>;
-  names(db: number): AsyncIterable<readonly Buffer[]>;
-  /** `replaces`: those that are not among them go. */
-  writeLibraries(payload: Buffer, replaces: boolean): Promise<void>;
-  write(db: number, name: Buffer, value: SentValue): Promise<void>;
+  /** Whether it deletes expired fields of hashes by itself. */
+  readonly expiresFields: boolean;
+  /** Resolves if it is alive and has kept what was written. Rejects otherwise. */
+  confirm(): Promise<void>;
+  /** All of its keys. A target that can't be scanned rejects, and has to start over. */
+  keys(): AsyncIterable<{ readonly db: number; readonly names: readonly Buffer[] }>;
+  writeLibraries(payload: Buffer): Promise<void>;
+  /** Resolves to what the target could not keep of the value, if anything. */
+  write(db: number, name: Buffer, value: SentValue): Promise<string | undefined>;
   remove(db: number, name: Buffer): Promise<void>;
 }
 
 export class CopySession {
+  /** The target has all that was written before this time (`performance.now()`), except for the differences in the book. */
+  confirmedMs = Number.NEGATIVE_INFINITY;
+  /** The end whose answer the current round needs. */
+  waitsFor: 'the cluster' | 'the target' = 'the cluster';
   readonly #source: CopySource;
   readonly #target: CopyTarget;
   readonly #book: CopyBook;
-  readonly #merges: boolean;
   readonly #due = new DueKeys();
-  /** Databases that have had keys, and those of which any key may have changed. */
+  readonly #closer = new AbortController();
+  /** Databases that have had keys. A notification names no database, so the key is copied in each of these. */
   readonly #databases: Set<number>;
-  readonly #unsure = new Set<number>();
-  /** Whether the target may have keys that the cluster does not have any more. */
-  #mayHaveMore = false;
+  /** Databases that need a full pass. */
+  readonly #stale = new Set<number>();
+  /** Whether the target may have keys that the cluster has deleted without a notification. */
+  #needsPruning = false;
+  /** When the next field of each hash expires (ms since 1970). The cluster sends no notification for that. */
+  readonly #fieldExpiries = new Map<string, number>();
   #libraries: Buffer | undefined;
-  /** When it was asked to end. */
-  #stopMs = Number.POSITIVE_INFINITY;
+  #retriedMs = performance.now();
+  #wantsAudit = false;
 
-  /** `copied`: databases that the target has as they were when `changed` was called first. */
-  constructor(source: CopySource, target: CopyTarget, book: CopyBook, merges: boolean, copied: readonly number[] = []) {
+  /** `copied`: databases that the target already has, apart from the changes that will be notified. */
+  constructor(source: CopySource, target: CopyTarget, book: CopyBook, copied: readonly number[] = []) {
     this.#source = source;
     this.#target = target;
     this.#book = book;
-    this.#merges = merges;
     this.#databases = new Set(copied);
+    setMaxListeners(0, this.#closer.signal);
   }
 
-  /** Keys that are known to wait, and for how long the first of them has. */
+  /** Keys that are queued or in flight, and how long the oldest has waited. */
   get lag(): { readonly keys: number; readonly ms: number } {
     return { keys: this.#due.size, ms: Math.max(0, performance.now() - this.#due.sinceMs) };
   }
 
-  /** Keys of these names, with one character for each byte, were written in whatever database. Undefined: any key may have been. */
+  /** Keys of these names (one character for each byte) were written in some database. Undefined: any key may have been. */
   changed(names: readonly string[] | undefined): void {
+    if (names === undefined || this.#due.size > BACKLOG_KEYS_MAX) {
+      this.#due.clear();
+      for (const db of this.#databases) this.#stale.add(db);
+      this.#needsPruning = true;
+      this.#book.isComplete = false;
+      return;
+    }
     const nowMs = performance.now();
     for (const db of this.#databases) {
-      if (names === undefined) this.#unsure.add(db);
-      for (const name of names ?? []) this.#due.add(keyOf(db, name), nowMs);
-    }
-    this.#mayHaveMore ||= names === undefined;
-  }
-
-  /** Has `run` end when all is copied that was written until now. */
-  stop(): void {
-    this.#stopMs = Math.min(this.#stopMs, performance.now());
-  }
-
-  /** Rejects if a connection is lost. `mayHaveMore`: the target may have keys that the cluster does not have any more. */
-  async run(mayHaveMore: boolean): Promise<void> {
-    this.#mayHaveMore ||= mayHaveMore;
-    const workers = Array.from({ length: KEYS_AT_ONCE }, () => this.#work());
-    try {
-      await Promise.race([Promise.all(workers), this.#watch()]);
-    } finally {
-      this.#due.close();
+      for (const name of names) this.#due.add(keyOf(db, name), nowMs);
     }
   }
 
-  async #watch(): Promise<void> {
-    for (;;) {
-      const beganMs = performance.now();
-      const sizes = await this.#source.sizes();
-      this.#book.total = sizes.reduce((sum, size) => sum + size, 0);
-      await this.#copyLibraries();
-      for (const [db, size] of sizes.entries()) {
-        if (size === 0 || this.#databases.has(db)) continue;
-        this.#databases.add(db);
-        this.#unsure.add(db);
-      }
-      if (this.#isUnsure) await this.#compare();
-      this.#book.isComplete = !this.#isUnsure;
-      if (beganMs - this.#stopMs > TOLD_MS && !this.#isUnsure) {
-        await this.#copiedUntil(beganMs);
-        return;
-      }
-      await setTimeout(LOOK_MS);
-    }
-  }
-
-  get #isUnsure(): boolean {
-    return this.#unsure.size > 0 || this.#mayHaveMore;
-  }
-
-  /** Copies all keys that may have changed. */
-  async #compare(): Promise<void> {
-    this.#book.isComplete = false;
-    const databases = [...this.#unsure];
-    this.#unsure.clear();
-    const prunes = this.#mayHaveMore;
-    this.#mayHaveMore = false;
-    for (const db of databases) {
-      for await (const names of this.#source.names(db)) await this.#add(db, names);
-    }
-    if (prunes) await this.#prune();
-    await this.#copiedUntil(performance.now());
-  }
-
-  /** Looks for keys that the cluster does not have any more. */
-  async #prune(): Promise<void> {
-    for (const db of await this.#target.databases()) {
-      const client = await this.#source.database(db);
-      for await (const names of this.#target.names(db)) {
-        const found = await Promise.all(names.map((name) => client.ask('EXISTS', name)));
-        const gone = names.filter((_, at) => found[at] !== 1);
-        await this.#add(db, gone);
-      }
-    }
-  }
-
-  async #add(db: number, names: readonly Buffer[]): Promise<void> {
+  /** Queues these keys, and resolves when the queue has capacity for more. */
+  async enqueue(db: number, names: readonly Buffer[]): Promise<void> {
+    this.#book.progressMs = performance.now();
     for (const name of names) this.#due.add(keyOf(db, name.toString('latin1')), performance.now());
-    while (this.#due.size > KEYS_WAITING_MAX) await setTimeout(ROOM_MS);
+    while (this.#due.size > SCANNED_KEYS_MAX) await this.#pause(POLL_MS);
   }
 
-  async #copiedUntil(timeMs: number): Promise<void> {
-    while (this.#due.sinceMs <= timeMs) await setTimeout(ROOM_MS);
+  /** Copies until it fails or is closed. */
+  async run(): Promise<never> {
+    const workers = Array.from({ length: KEYS_IN_FLIGHT_MAX }, () => this.#work());
+    try {
+      await Promise.race([...workers, this.#runRounds()]);
+      throw new Error('the copy was closed');
+    } finally {
+      this.close();
+    }
+  }
+
+  /** While `run` runs: retries refused keys, scans databases that seemed empty, and resolves when all earlier writes are copied. */
+  async finish(): Promise<void> {
+    const calledMs = performance.now();
+    this.#wantsAudit = true;
+    while (this.confirmedMs <= calledMs) await this.#pause(POLL_MS);
+  }
+
+  close(): void {
+    this.#due.close();
+    this.#closer.abort();
+  }
+
+  async #runRounds(): Promise<never> {
+    for (;;) {
+      await this.#round();
+      const untilMs = performance.now() + ROUND_PAUSE_MS;
+      do await this.#pause(ROUND_PAUSE_MS / 10);
+      while (performance.now() < untilMs && !this.#wantsAudit);
+    }
+  }
+
+  /** Gets a positive sign from the source, copies all that was written before it, and gets a positive sign from the target. */
+  async #round(): Promise<void> {
+    const beganMs = performance.now();
+    const audits = this.#wantsAudit;
+    this.#wantsAudit = false;
+    this.waitsFor = 'the cluster';
+    await this.#source.barrier();
+    await this.#findDatabases(audits);
+    if (audits || beganMs - this.#retriedMs > RETRY_REFUSED_MS) await this.#retryRefused();
+    await this.#queueExpiredFields();
+    await this.#copyLibraries();
+    if (this.#needsPass) await this.#fullPass();
+    await this.#drain();
+    this.waitsFor = 'the target';
+    await this.#target.confirm();
+    this.waitsFor = 'the cluster';
+    this.#book.progressMs = performance.now();
+    this.#book.isComplete = !this.#needsPass;
+    if (this.#book.isComplete) this.confirmedMs = beganMs;
+    else this.#wantsAudit ||= audits;
+  }
+
+  get #needsPass(): boolean {
+    return this.#stale.size > 0 || this.#needsPruning;
+  }
+
+  /** `scans`: don't trust a size of 0, which is an estimate. */
+  async #findDatabases(scans: boolean): Promise<void> {
+    const sizes = await this.#source.sizes();
+    this.#book.total = sizes.reduce((sum, size) => sum + size, 0);
+    for (const [db, size] of sizes.entries()) {
+      if (this.#databases.has(db)) continue;
+      if (size === 0 && !(scans && (await this.#hasKeys(db)))) continue;
+      this.#databases.add(db);
+      this.#stale.add(db);
+    }
+  }
+
+  async #hasKeys(db: number): Promise<boolean> {
+    for await (const names of this.#source.names(db)) if (names.length > 0) return true;
+    return false;
+  }
+
+  async #retryRefused(): Promise<void> {
+    if (this.#book.refused.has(LIBRARIES)) this.#libraries = undefined;
+    await this.#enqueueKeys([...this.#book.refused.keys()]);
+    this.#retriedMs = performance.now();
+  }
+
+  async #queueExpiredFields(): Promise<void> {
+    const nowMs = Date.now();
+    const expired: string[] = [];
+    for (const [key, expiryMs] of this.#fieldExpiries) if (expiryMs <= nowMs) expired.push(key);
+    await this.#enqueueKeys(expired);
+  }
+
+  async #enqueueKeys(keys: readonly string[]): Promise<void> {
+    for (const key of keys) {
+      const { db, name } = splitKey(key);
+      if (key !== LIBRARIES) await this.enqueue(db, [name]);
+    }
+  }
+
+  async #fullPass(): Promise<void> {
+    this.#book.isComplete = false;
+    this.#book.passes++;
+    const databases = [...this.#stale];
+    this.#stale.clear();
+    const prunes = this.#needsPruning;
+    this.#needsPruning = false;
+    if (prunes) await this.#prune();
+    for (const db of databases) {
+      for await (const names of this.#source.names(db)) await this.enqueue(db, names);
+    }
+  }
+
+  /** Queues the keys of the target, and those in the book, that the cluster no longer has. */
+  async #prune(): Promise<void> {
+    // A key that was read before a flush must reach the target before the scan, or it would stay there.
+    await this.#drain();
+    for await (const { db, names } of this.#target.keys()) {
+      const client = await this.#source.database(db);
+      const found = await Promise.all(names.map((name) => client.ask('EXISTS', name)));
+      await this.enqueue(
+        db,
+        names.filter((_, at) => found[at] !== 1),
+      );
+    }
+    const { refused, inexact, withSiblings } = this.#book;
+    await this.#enqueueKeys([...refused.keys(), ...inexact.keys(), ...withSiblings]);
+  }
+
+  /** Waits for the keys that are queued now. */
+  async #drain(): Promise<void> {
+    const nowMs = performance.now();
+    while (this.#due.sinceMs <= nowMs) await this.#pause(POLL_MS);
+  }
+
+  #pause(ms: number): Promise<void> {
+    return setTimeout(ms, undefined, { signal: this.#closer.signal });
   }
 
   async #copyLibraries(): Promise<void> {
     const libraries = await this.#source.libraries();
     if (this.#libraries?.equals(libraries) === true) return;
     this.#libraries = libraries;
-    await this.#noting(LIBRARIES, () => this.#target.writeLibraries(libraries, !this.#merges));
+    await this.#recordRefusal(LIBRARIES, () => this.#target.writeLibraries(libraries));
   }
 
   async #work(): Promise<void> {
     for (let key = await this.#due.take(); key !== undefined; key = await this.#due.take()) {
-      const { db, name } = placeOf(key);
-      const isCopied = await this.#noting(key, () => this.#copy(key, db, name));
-      this.#due.ended(key, isCopied);
+      await this.#recordRefusal(key, () => this.#copy(key));
+      this.#due.ended(key);
+      this.#book.progressMs = performance.now();
     }
   }
 
-  async #copy(key: string, db: number, name: Buffer): Promise<void> {
+  async #copy(key: string): Promise<void> {
     const book = this.#book;
-    const value = await readKey(await this.#source.database(db), name, this.#target.hasExpiringFields);
-    if (value !== undefined) await this.#target.write(db, name, value);
-    else if (!book.theirs.has(key)) await this.#target.remove(db, name);
-    if (value !== undefined) book.theirs.delete(key);
-    if (value?.hasSiblings === true) book.withSiblings.add(key);
-    else book.withSiblings.delete(key);
+    const { db, name } = splitKey(key);
+    const value = await readKey(await this.#source.database(db), name);
+    const expiryMs = value === undefined || this.#target.expiresFields ? undefined : firstFieldExpiryMs(value);
+    if (expiryMs === undefined) this.#fieldExpiries.delete(key);
+    else this.#fieldExpiries.set(key, expiryMs);
+    let loss: string | undefined;
+    if (value !== undefined) {
+      // Before the write, whose reply may be lost.
+      book.keptKeys.delete(key);
+      loss = await this.#target.write(db, name, value);
+    } else if (!book.keptKeys.has(key)) await this.#target.remove(db, name);
+    if (value?.siblings === 'visible') loss = SIBLINGS_LOST;
+    if (loss === undefined) book.inexact.delete(key);
+    else book.inexact.set(key, loss);
+    if (value === undefined || value.siblings === 'none') book.withSiblings.delete(key);
+    else book.withSiblings.add(key);
     book.copied++;
   }
 
-  /** Notes if it was refused. False: it has to be tried again. */
-  async #noting(what: string, work: () => Promise<void>): Promise<boolean> {
+  async #recordRefusal(key: string, work: () => Promise<void>): Promise<void> {
     try {
       await work();
-      this.#book.refused.delete(what);
+      this.#book.refused.delete(key);
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
-      if (OF_ALL_KEYS.test(error.message)) throw new Impossible(error.message);
-      if (isPassing(error)) return false;
-      this.#book.refused.set(what, error.message);
+      this.#book.inexact.delete(key);
+      this.#book.refused.set(key, error.message);
     }
-    return true;
   }
 }

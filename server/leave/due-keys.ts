@@ -1,6 +1,6 @@
-/** Keys that have to be copied, each once, and never the same one twice at a time. */
+/** The queue of keys to copy. A key is queued at most once, and is never in flight twice. */
 export class DueKeys {
-  /** Since when each waits, by its name. */
+  /** When each key was queued. */
   readonly #due = new Map<string, number>();
   readonly #copying = new Map<string, number>();
   #wake: (() => void)[] = [];
@@ -11,13 +11,13 @@ export class DueKeys {
     return this.#due.size + this.#copying.size;
   }
 
-  /** Since when the first of them waits. Infinite: there is none. */
+  /** When the oldest of them was queued, or infinity if there is none. */
   get sinceMs(): number {
     let firstMs = Number.POSITIVE_INFINITY;
-    for (const times of [this.#due, this.#copying]) {
-      for (const sinceMs of times.values()) firstMs = Math.min(firstMs, sinceMs);
-    }
-    return firstMs;
+    for (const sinceMs of this.#copying.values()) firstMs = Math.min(firstMs, sinceMs);
+    // The queue is in the order of its times.
+    const [oldestMs = firstMs] = this.#due.values();
+    return Math.min(firstMs, oldestMs);
   }
 
   add(name: string, sinceMs: number): void {
@@ -40,15 +40,18 @@ export class DueKeys {
     return undefined;
   }
 
-  /** The key was copied, or has to be once more. If it was added meanwhile, it is in any case. */
-  ended(name: string, isCopied: boolean): void {
-    const sinceMs = this.#copying.get(name) ?? 0;
+  /** The key is no longer in flight. If it was added meanwhile, it is copied again. */
+  ended(name: string): void {
     this.#copying.delete(name);
-    if (!isCopied) this.#due.set(name, sinceMs);
     if (this.#due.has(name)) this.#wake.pop()?.();
   }
 
-  /** Nobody waits any more. */
+  /** Drops the queued keys. Those in flight stay. */
+  clear(): void {
+    this.#due.clear();
+  }
+
+  /** Makes `take` return undefined, also for callers that wait. */
   close(): void {
     this.#isOver = true;
     for (const wake of this.#wake.splice(0)) wake();

@@ -1,21 +1,19 @@
-/** `cartwheel follow --to`: copies a running cluster to a Redis, and what changes, until the apps have moved there. */
+/** `cartwheel follow --to`: copies a running cluster to a Redis, and then its changes, until the apps have moved there. */
 import { complain } from '../complain.js';
-import { countText, durationText } from '../status/amounts.js';
+import { countText } from '../status/amounts.js';
 import { messageOf } from '../status/connection-options.js';
-import type { Paper } from '../status/painter.js';
-import { placeOf } from './copy-book.js';
+import type { CopyBook } from './copy-book.js';
 import { Copying } from './copying.js';
+import { Aborted } from './faults.js';
 import { FOLLOW_TO_USAGE, readFollowToOptions } from './follow-to-options.js';
+import { StateLine } from './state-line.js';
 
 const NAME = 'cartwheel follow';
-const EXIT_AT_ONCE = 130;
-const PERIOD_MS = 1000;
-/** Where the output is no terminal, each line stays. */
-const LINE_PERIOD_MS = 10_000;
-const MS_A_SECOND = 1000;
-const EXAMPLES_MAX = 20;
+const EXIT_ABORTED = 130;
+const LISTED_KEYS_MAX = 1000;
+const INCOMPLETE = 'the copy is incomplete: any key may be missing or out of date at the target';
 
-/** Returns the exit code: 0 if the target has all that the cluster has. */
+/** Returns the exit code: 0 only if the target is exactly like the cluster. */
 export async function runFollowTo(argv: readonly string[]): Promise<number> {
   const options = readFollowToOptions(argv, process.env);
   if (typeof options === 'string') {
@@ -24,77 +22,45 @@ export async function runFollowTo(argv: readonly string[]): Promise<number> {
     return options === '' ? 0 : 1;
   }
   const copying = new Copying(options.from, options.to, options.mode);
-  let isStopped = false;
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-    process.on(signal, () => {
-      if (isStopped) process.exit(EXIT_AT_ONCE);
-      isStopped = true;
-      copying.stop();
-    });
-  }
   const line = new StateLine(process.stderr, copying);
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+    process.on(signal, () => (copying.isStopped ? copying.abort() : copying.stop()));
+  }
   try {
-    await copying.run();
+    await copying.run().finally(() => {
+      line.end();
+      listDifferences(copying.book);
+    });
+    return reportResult(copying);
   } catch (error) {
     complain(NAME, messageOf(error));
-    return 1;
-  } finally {
-    line.end();
-  }
-  return tellResult(copying);
-}
-
-function tellResult({ book: { copied, refused, withSiblings } }: Copying): number {
-  process.stdout.write(`the target has all that was written; keys copied: ${countText(copied)}\n`);
-  if (withSiblings.size > 0) {
-    process.stdout.write(`keys with siblings, of which it has the newest: ${countText(withSiblings.size)}\n`);
-  }
-  if (refused.size === 0) return 0;
-  process.stdout.write(`refused: ${countText(refused.size)}\n`);
-  for (const [key, reason] of [...refused].slice(0, EXAMPLES_MAX)) {
-    complain(NAME, `${JSON.stringify(placeOf(key).name.toString())}: ${reason}`);
-  }
-  return 1;
-}
-
-/** One line that tells how far the copy is. */
-class StateLine {
-  readonly #paper: Paper;
-  readonly #copying: Copying;
-  readonly #timer: NodeJS.Timeout;
-  #wasComplete = false;
-  #shownMs = performance.now();
-
-  constructor(paper: Paper, copying: Copying) {
-    this.#paper = paper;
-    this.#copying = copying;
-    this.#timer = setInterval(() => this.#show(), PERIOD_MS);
-  }
-
-  end(): void {
-    clearInterval(this.#timer);
-    if (this.#paper.isTTY === true) this.#paper.write('\r\x1b[K');
-  }
-
-  #show(): void {
-    const { isComplete } = this.#copying.book;
-    const nowMs = performance.now();
-    const isTerminal = this.#paper.isTTY === true;
-    if (!isTerminal && isComplete === this.#wasComplete && nowMs - this.#shownMs < LINE_PERIOD_MS) return;
-    this.#wasComplete = isComplete;
-    this.#shownMs = nowMs;
-    const text = stateText(this.#copying);
-    this.#paper.write(isTerminal ? `\r${text}\x1b[K` : `${text}\n`);
+    if (copying.hasBegun) complain(NAME, INCOMPLETE);
+    return error instanceof Aborted ? EXIT_ABORTED : 1;
   }
 }
 
-function stateText({ fault, lag, book }: Copying): string {
-  const refused = book.refused.size === 0 ? '' : `; refused: ${countText(book.refused.size)}`;
-  if (fault !== '') return `no connection, trying again: ${fault}`;
-  if (!book.isComplete) return `copying: ${countText(book.copied)} keys, of about ${countText(book.total)}${refused}`;
-  const behind =
-    lag === undefined || lag.keys === 0
-      ? 'nothing behind'
-      : `${countText(lag.keys)} keys and ${durationText(lag.ms / MS_A_SECOND)} behind`;
-  return `following: ${behind}${refused}. Ctrl-C copies the rest and ends`;
+function listDifferences(book: CopyBook): void {
+  let listed = 0;
+  for (const difference of book.differences()) {
+    if (listed++ === LISTED_KEYS_MAX) {
+      complain(NAME, `and ${countText(book.differenceCount - LISTED_KEYS_MAX)} more keys`);
+      return;
+    }
+    complain(NAME, difference);
+  }
+}
+
+function reportResult({ book, warnings }: Copying): number {
+  const { copied, differenceCount, withSiblings, keptKeys } = book;
+  for (const warning of warnings) complain(NAME, `warning: ${warning}`);
+  const verdict =
+    differenceCount === 0
+      ? 'the target has all that was written'
+      : `the copy is not exact; keys that differ: ${countText(differenceCount)}`;
+  const lines = [`${verdict}; keys copied: ${countText(copied)}`];
+  if (withSiblings.size > 0)
+    lines.push(`keys with siblings, of which it has the newest: ${countText(withSiblings.size)}`);
+  if (keptKeys.size > 0) lines.push(`keys that only the target had, and that were kept: ${countText(keptKeys.size)}`);
+  process.stdout.write(`${lines.join('\n')}\n`);
+  return differenceCount === 0 ? 0 : 1;
 }

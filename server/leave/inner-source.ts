@@ -18,6 +18,10 @@ export class InnerSource implements CopySource {
     this.#connection = connection;
   }
 
+  async barrier(): Promise<void> {
+    await this.#server.node.tracking.catchUp();
+  }
+
   async sizes(): Promise<readonly number[]> {
     const sizes: number[] = [];
     for (let db = 0; db < this.#server.config.databases; db++) {

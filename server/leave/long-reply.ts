@@ -17,7 +17,11 @@ export class LongReply {
     this.#slot = slot;
   }
 
-  /** Resolves when there is room for more. Rejects if the client has gone. */
+  get isClientGone(): boolean {
+    return this.#connection.hasGone;
+  }
+
+  /** Resolves when the client can take more. Rejects if the client has gone. */
   write(bytes: Buffer): Promise<void> {
     const written = this.#last.then(() => this.#write(bytes));
     this.#last = written.catch(() => undefined);

@@ -1,66 +1,74 @@
-/** Reads a key of the cluster as a Redis is to have it. */
+/** Reads a key of the cluster, and turns it into commands for a Redis. */
 import type { AskedNode } from '../dump-files/export-keys.js';
 import type { NodeReply } from '../dump-files/node-client.js';
 import { patiently } from '../dump-files/patience.js';
 import { restored } from '../rdb/value-payload.js';
+import { WRITTEN_TYPES } from '../rdb/value-types.js';
 import { accepted } from './faults.js';
+
+export type Words = readonly (Buffer | string)[];
+type Ask = (...words: Words) => Promise<NodeReply>;
 
 const WRONG_TYPE = /^WRONGTYPE /;
 const GONE = -2;
-/** A command has room for so many without being one for many keys. */
-const FIELDS_AT_ONCE = 500;
+/** The expiry time of a field that disappeared between two reads of its hash. */
+const EXPIRED = 0;
+const FIELDS_PER_COMMAND = 500;
 
 export interface SentValue {
-  /** A string as it is, or what `DUMP` gives for a collection. */
+  /** A string as it is, or the `DUMP` payload of a collection. */
   readonly value: Buffer;
   readonly isString: boolean;
   /** Absolute, ms; 0: never. */
   readonly expiryMs: number;
-  /** Whether other strings were written concurrently, which Redis can't keep. */
-  readonly hasSiblings: boolean;
-  /** Fields of a hash, by the time when they expire. */
+  /** Concurrent strings that Redis can't keep. `visible`: a plain `GET` returns them, because of `reconcile=siblings`. */
+  readonly siblings: 'none' | 'hidden' | 'visible';
+  /** Fields of a hash, by expiry time. */
   readonly expiringFields: ReadonlyMap<number, readonly Buffer[]>;
 }
 
-const NONE: SentValue['expiringFields'] = new Map();
+const NO_FIELDS: SentValue['expiringFields'] = new Map();
 
-/** Undefined: there is no such key. `readsFields`: whether it matters when fields of hashes expire. */
-export async function readKey(client: AskedNode, name: Buffer, readsFields: boolean): Promise<SentValue | undefined> {
-  const ask = async (...words: readonly (Buffer | string)[]): Promise<NodeReply> =>
-    patiently(() => client.ask(...words));
+/**
+ * Resolves to undefined if there is no such key. Rejects with `Refused` if it can't be read. The reads are not atomic, but a write
+ * between them is notified, so the key is read again.
+ */
+export async function readKey(client: AskedNode, name: Buffer): Promise<SentValue | undefined> {
+  const ask: Ask = (...words) => patiently(() => client.ask(...words));
   const [seen, expires] = await Promise.all([ask('GET', name, 'CONTEXT'), ask('PEXPIRETIME', name)]);
   const expiryMs = Number(accepted(expires));
   if (expiryMs === GONE) return undefined;
-  const common = { expiryMs: Math.max(0, expiryMs), hasSiblings: false, expiringFields: NONE };
-  if (!(seen instanceof Error && WRONG_TYPE.test(seen.message))) {
+  const common = { expiryMs: Math.max(0, expiryMs), siblings: 'none', expiringFields: NO_FIELDS } as const;
+  if (!isWrongType(seen)) {
     const [, [value, ...others]] = accepted(seen) as [Buffer, Buffer[]];
-    return value && { ...common, value, isString: true, hasSiblings: others.length > 0 };
+    if (value === undefined) return undefined;
+    if (others.length === 0) return { ...common, value, isString: true };
+    const plain = await ask('GET', name);
+    const isVisible = !isWrongType(plain) && Array.isArray(accepted(plain));
+    return { ...common, value, isString: true, siblings: isVisible ? 'visible' : 'hidden' };
   }
   const value = accepted(await ask('DUMP', name));
   if (!Buffer.isBuffer(value)) return undefined;
-  if (!readsFields) return { ...common, value, isString: false };
-  const expiringFields = await expiringFieldsOf(value, (fields) =>
-    ask('HPEXPIRETIME', name, 'FIELDS', `${fields.length}`, ...fields),
-  );
+  const expiringFields = value[0] === WRITTEN_TYPES.hash ? await readFieldExpiries(ask, name, value) : NO_FIELDS;
   return { ...common, value, isString: false, expiringFields };
 }
 
-async function expiringFieldsOf(
-  payload: Buffer,
-  ask: (fields: readonly Buffer[]) => Promise<NodeReply>,
-): Promise<SentValue['expiringFields']> {
+function isWrongType(reply: NodeReply): boolean {
+  return reply instanceof Error && WRONG_TYPE.test(reply.message);
+}
+
+async function readFieldExpiries(ask: Ask, name: Buffer, payload: Buffer): Promise<SentValue['expiringFields']> {
   const hash = restored(payload, payload.length);
-  if (typeof hash === 'string' || hash.type !== 'hash') return NONE;
-  const fields = hash.words.filter((_, at) => at % 2 === 0);
+  if (typeof hash === 'string') throw new Error(`the cluster has dumped a damaged hash (${hash})`);
   const byTime = new Map<number, Buffer[]>();
-  for (let at = 0; at < fields.length; at += FIELDS_AT_ONCE) {
-    const some = fields.slice(at, at + FIELDS_AT_ONCE);
-    const times = await ask(some);
-    // The key may have gone, or have become something else: it is read anew then.
-    if (!Array.isArray(times)) return NONE;
-    for (const [index, field] of some.entries()) {
-      const expiryMs = Number(times[index]);
-      if (expiryMs <= 0) continue;
+  for (const fields of batches(hash.words.filter((_, at) => at % 2 === 0))) {
+    const reply = await ask('HPEXPIRETIME', name, 'FIELDS', `${fields.length}`, ...fields);
+    if (isWrongType(reply)) return NO_FIELDS;
+    const times = accepted(reply) as readonly NodeReply[];
+    for (const [at, field] of fields.entries()) {
+      const time = Number(times[at]);
+      if (time < 0 && time !== GONE) continue;
+      const expiryMs = time === GONE ? EXPIRED : time;
       const same = byTime.get(expiryMs) ?? [];
       same.push(field);
       byTime.set(expiryMs, same);
@@ -69,24 +77,33 @@ async function expiringFieldsOf(
   return byTime;
 }
 
-/** What a Redis is told to have that value. */
-export function writingCommands(name: Buffer, sent: SentValue): readonly (readonly (Buffer | string)[])[] {
+/** Undefined: no field has a TTL. */
+export function firstFieldExpiryMs({ expiringFields }: SentValue): number | undefined {
+  let firstMs: number | undefined;
+  for (const atMs of expiringFields.keys()) if (atMs !== EXPIRED) firstMs = Math.min(atMs, firstMs ?? atMs);
+  return firstMs;
+}
+
+/** The commands that give a Redis this value. `withFieldTtls`: whether it knows `HPEXPIREAT`. */
+export function writingCommands(name: Buffer, sent: SentValue, withFieldTtls: boolean): readonly Words[] {
   const { value, isString, expiryMs, expiringFields } = sent;
   const write = isString
     ? ['SET', name, value, ...(expiryMs === 0 ? [] : ['PXAT', `${expiryMs}`])]
     : ['RESTORE', name, `${expiryMs}`, value, 'REPLACE', 'ABSTTL'];
-  return [write, ...expiryCommands(name, expiringFields)];
+  const deletions = batches(expiringFields.get(EXPIRED) ?? []).map((fields) => ['HDEL', name, ...fields]);
+  const timed = withFieldTtls ? [...expiringFields].filter(([atMs]) => atMs !== EXPIRED) : [];
+  return [write, ...deletions, ...expiryCommands(name, new Map(timed))];
 }
 
-/** What a Redis is told to have fields expire. */
-export function expiryCommands(
-  name: Buffer,
-  expiringFields: SentValue['expiringFields'],
-): readonly (readonly (Buffer | string)[])[] {
+/** The commands that set the TTLs of these fields. */
+export function expiryCommands(name: Buffer, expiringFields: SentValue['expiringFields']): readonly Words[] {
   return [...expiringFields].flatMap(([atMs, fields]) =>
-    Array.from({ length: Math.ceil(fields.length / FIELDS_AT_ONCE) }, (_, part) => {
-      const some = fields.slice(part * FIELDS_AT_ONCE, (part + 1) * FIELDS_AT_ONCE);
-      return ['HPEXPIREAT', name, `${atMs}`, 'FIELDS', `${some.length}`, ...some];
-    }),
+    batches(fields).map((some) => ['HPEXPIREAT', name, `${atMs}`, 'FIELDS', `${some.length}`, ...some]),
+  );
+}
+
+function batches(fields: readonly Buffer[]): readonly (readonly Buffer[])[] {
+  return Array.from({ length: Math.ceil(fields.length / FIELDS_PER_COMMAND) }, (_, at) =>
+    fields.slice(at * FIELDS_PER_COMMAND, (at + 1) * FIELDS_PER_COMMAND),
   );
 }

@@ -8,7 +8,7 @@ import { type SentFile, sendDump } from './dump-reply.js';
 import { InnerClient } from './inner-client.js';
 import { InnerSource } from './inner-source.js';
 import { LongReply } from './long-reply.js';
-import { ReplicaLink } from './replica-link.js';
+import { type ReplicaKind, ReplicaLink } from './replica-link.js';
 
 /** What a client has said of itself by `REPLCONF`. */
 interface ReplicaTraits {
@@ -16,17 +16,27 @@ interface ReplicaTraits {
   /** Whether it leaves once it has the file. */
   wantsFileOnly: boolean;
   content: FileContent;
-  version: number;
+  /** Only Valkey sends it. */
+  version: number | undefined;
+  /** Whether it has a capability that came with Redis 8. */
+  isRedis8: boolean;
+  port: number;
 }
 
 const ALL: FileContent = { libraries: true, keys: true };
 const traits = new WeakMap<ClientConnection, ReplicaTraits>();
-/** Where a replica listens. */
-const SHRUGGED_AT: readonly string[] = ['LISTENING-PORT', 'IP-ADDRESS'];
-const FIELDS_EXPIRE_SINCE = 7.4;
+const REDIS_8_CAPABILITY = 'rdb-channel-repl';
+const VALKEY_FIELD_TTLS_SINCE = 9;
 
 function traitsOf(connection: ClientConnection): ReplicaTraits {
-  const known = traits.get(connection) ?? { knowsMarks: false, wantsFileOnly: false, content: ALL, version: 0 };
+  const known = traits.get(connection) ?? {
+    knowsMarks: false,
+    wantsFileOnly: false,
+    content: ALL,
+    version: undefined,
+    isRedis8: false,
+    port: 0,
+  };
   traits.set(connection, known);
   return known;
 }
@@ -42,7 +52,10 @@ function replconf({ server, connection, args, slot }: Call) {
       slot.isMuted = true;
       return slot.complete();
     }
-    if (word === 'CAPA') known.knowsMarks ||= value.toLowerCase() === 'eof';
+    if (word === 'CAPA') {
+      known.knowsMarks ||= value.toLowerCase() === 'eof';
+      known.isRedis8 ||= value.toLowerCase() === REDIS_8_CAPABILITY;
+    } else if (word === 'LISTENING-PORT') known.port = Number.parseInt(value, 10) || 0;
     else if (word === 'VERSION') known.version = Number.parseFloat(value);
     else if (word === 'RDB-ONLY') known.wantsFileOnly = value === '1';
     else if (word === 'RDB-FILTER-ONLY') {
@@ -51,7 +64,7 @@ function replconf({ server, connection, args, slot }: Call) {
       if (other !== undefined)
         return refuse(server, slot, `ERR Unsupported rdb-filter-only option: ${other}`, 'latin1');
       known.content = { libraries: parts.length > 0, keys: false };
-    } else if (!SHRUGGED_AT.includes(word)) {
+    } else if (word !== 'IP-ADDRESS') {
       const name = args[at]?.toString('latin1') ?? '';
       return refuse(server, slot, `ERR Unrecognized REPLCONF option: ${name}`, 'latin1');
     }
@@ -60,13 +73,23 @@ function replconf({ server, connection, args, slot }: Call) {
   slot.complete();
 }
 
+function fieldTtlsOf({ version, isRedis8 }: ReplicaTraits): ReplicaKind['fieldTtls'] {
+  if (version !== undefined) return version >= VALKEY_FIELD_TTLS_SINCE ? 'yes' : 'no';
+  return isRedis8 ? 'yes' : 'unknown';
+}
+
 function sync({ server, connection, args, slot }: Call) {
-  const { knowsMarks, wantsFileOnly, content, version } = traitsOf(connection);
+  const known = traitsOf(connection);
+  const { knowsMarks, wantsFileOnly, content, port } = known;
   const head = args.length === 1 ? '' : `+FULLRESYNC ${server.runId} 0\r\n`;
   connection.requests.runAlone(slot, () => {
-    connection.isReplica = true;
-    connection.requests.listen();
     const reply = new LongReply(connection, slot);
+    const link = new ReplicaLink(reply, { fieldTtls: fieldTtlsOf(known), knowsMarks, acknowledges: args.length > 1 });
+    connection.replica = {
+      receive: (chunk) => link.input.receive(chunk),
+      status: () => (wantsFileOnly ? undefined : `port=${port},${link.status}`),
+    };
+    connection.requests.listen();
     const sendFile = async (): Promise<SentFile> => {
       const client = new InnerClient(server, connection);
       const sent = await sendDump(client, reply, { head, content, knowsMarks }, server.config.dir);
@@ -77,18 +100,17 @@ function sync({ server, connection, args, slot }: Call) {
       return sent;
     };
     const source = new InnerSource(server, connection);
-    const link = new ReplicaLink(reply, version >= FIELDS_EXPIRE_SINCE);
-    const sending = wantsFileOnly ? sendFile() : link.run(server, source, sendFile);
+    const sending = wantsFileOnly ? sendFile() : link.run(server, connection.id, source, sendFile);
     sending.then(
       () => {
         slot.complete();
-        connection.isReplica = false;
+        connection.replica = undefined;
         connection.closeAfterReplies();
       },
       (error: unknown) => {
-        server.log.warn({ client: connection.id, reason: String(error) }, 'a replica is left');
+        server.log.warn({ client: connection.id, reason: String(error) }, 'a replica was disconnected');
         slot.complete();
-        connection.close('it has to begin anew');
+        connection.close('it needs a new dump file');
       },
     );
   });

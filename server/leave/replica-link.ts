@@ -1,102 +1,162 @@
-/** Keeps a replica of Redis as the cluster is. Behind its dump file come commands, as a master sends them: one or two for each key that has changed. */
+/** Keeps a Redis replica like the cluster: after the dump file, it gets commands for each key that changes. */
 import { setTimeout } from 'node:timers/promises';
+import { WRITTEN_TYPES } from '../rdb/value-types.js';
 import type { Server } from '../server.js';
-import { CopyBook } from './copy-book.js';
+import { CopyBook, describeKey } from './copy-book.js';
 import { CopySession, type CopyTarget } from './copy-session.js';
 import type { SentFile } from './dump-reply.js';
 import type { InnerSource } from './inner-source.js';
+import { BACKLOG_KEYS_MAX, REPLICA_TIMEOUT_MS } from './limits.js';
 import type { LongReply } from './long-reply.js';
-import { type SentValue, writingCommands } from './read-value.js';
+import { firstFieldExpiryMs, type SentValue, type Words, writingCommands } from './read-value.js';
+import { ReplicaInput } from './replica-input.js';
 
-type Words = readonly (Buffer | string)[];
-
-/** A replica that hears nothing for a minute begins anew. */
-const PING_MS = 10_000;
+/** Minimum time between two pings. */
+const PING_MS = 1000;
+const WATCH_MS = 1000;
+/** Minimum time between two log lines about keys that differ. */
+const LOG_MS = 60_000;
+const LOGGED_KEYS_MAX = 10;
 const NO_DATABASE = -1;
+const MS_PER_SECOND = 1000;
+const RESYNC = 'any key may have changed';
+
+/** What a replica has revealed of itself. */
+export interface ReplicaKind {
+  /** `unknown`: Redis does not send its version, and 7.2 shakes hands like 7.4. */
+  readonly fieldTtls: 'yes' | 'no' | 'unknown';
+  /** Whether it finds the end of the file by a mark. */
+  readonly knowsMarks: boolean;
+  /** Whether it acknowledges every second, as after `PSYNC`. */
+  readonly acknowledges: boolean;
+}
 
 export class ReplicaLink implements CopyTarget {
-  readonly hasExpiringFields: boolean;
+  /** A replica waits for its master to delete what has expired. */
+  readonly expiresFields = false;
+  readonly input = new ReplicaInput();
+  readonly #book = new CopyBook();
   readonly #reply: LongReply;
+  readonly #kind: ReplicaKind;
+  readonly #timeoutMs: number;
+  #session: CopySession | undefined;
+  /** When the dump file was complete. */
+  #fileSentMs: number | undefined;
   #selected = NO_DATABASE;
+  #pingedMs = performance.now();
 
-  constructor(reply: LongReply, hasExpiringFields: boolean) {
+  constructor(reply: LongReply, kind: ReplicaKind, timeoutMs: number = REPLICA_TIMEOUT_MS) {
     this.#reply = reply;
-    this.hasExpiringFields = hasExpiringFields;
+    this.#kind = kind;
+    this.#timeoutMs = timeoutMs;
   }
 
-  /**
-   * Only rejects: if the replica has gone, or has to begin anew because any key
-   * may have changed.
-   */
-  async run(server: Server, source: InnerSource, sendFile: () => Promise<SentFile>): Promise<never> {
+  /** The fields of its line in `INFO replication`, after the address. */
+  get status(): string {
+    const state = this.#session === undefined ? 'send_bulk' : 'online';
+    const lag = Math.floor((performance.now() - this.input.receivedMs) / MS_PER_SECOND);
+    const keys = `keys_behind=${this.#session?.lag.keys ?? 0},inexact_keys=${this.#book.differenceCount}`;
+    return `state=${state},offset=${this.input.offset},lag=${lag},${keys}`;
+  }
+
+  /** Rejects when the replica is gone or silent, or needs a new dump file. `client`: the id of its connection, for the log. */
+  async run(server: Server, client: number, source: InnerSource, sendFile: () => Promise<SentFile>): Promise<never> {
+    const ended = new AbortController();
     const early = new Set<string>();
-    let changed = (name: string): void => void early.add(name);
-    let miss: (reason: Error) => void = () => undefined;
-    const missed = new Promise<never>((_, reject) => {
-      miss = reject;
+    let fail: (reason: Error) => void = () => undefined;
+    const failed = new Promise<never>((_, reject) => {
+      fail = reject;
     });
-    const hear = (name: string | undefined): void => {
-      if (name === undefined) miss(new Error('any key may have changed'));
-      else changed(name);
+    const onWrite = (name: string | undefined): void => {
+      if (name === undefined || early.size > BACKLOG_KEYS_MAX) fail(new Error(RESYNC));
+      else if (this.#session === undefined) early.add(name);
+      else this.#session.changed([name]);
     };
-    const following = async (): Promise<never> => {
-      await server.tracking.hear(hear);
+    const follow = async (): Promise<never> => {
+      await server.tracking.hear(onWrite);
       const sent = await sendFile();
-      const book = new CopyBook();
-      const session = new CopySession(source, this, book, false, [...sent.databases]);
-      changed = (name) => session.changed([name]);
+      this.#fileSentMs = performance.now();
+      // Redis finds the mark only at the end of a read, so nothing may follow it until Redis has acknowledged the file.
+      if (this.#kind.knowsMarks) await this.input.acknowledged;
+      ended.signal.throwIfAborted();
+      const session = new CopySession(source, this, this.#book, [...sent.databases]);
+      this.#session = session;
       session.changed([...early]);
       early.clear();
-      const rest = this.#addRest(source, session, sent).then(() => missed);
-      await Promise.race([rest, session.run(false), this.#ping(book)]);
-      return missed;
+      return Promise.race([session.run(), this.#sendRest(source, session, sent).then(() => failed)]);
     };
     try {
-      return await Promise.race([missed, following()]);
+      return await Promise.race([failed, follow(), this.#watch(server, client, ended.signal)]);
     } finally {
-      server.tracking.unhear(hear);
+      ended.abort();
+      this.#session?.close();
+      server.tracking.unhear(onWrite);
     }
   }
 
-  /** The file does not tell when fields expire, and has no arrays. A replica that knows none refuses them, and goes on. */
-  async #addRest(source: InnerSource, session: CopySession, { databases, arrays }: SentFile): Promise<void> {
-    for (const type of [...(this.hasExpiringFields ? ['hash'] : []), ...(arrays > 0 ? ['array'] : [])]) {
-      for (const db of databases) {
-        for await (const names of source.names(db, 'TYPE', type)) {
-          session.changed(names.map((name) => name.toString('latin1')));
-        }
-      }
-    }
+  /** A ping keeps `master_link_status` up, so it is only sent after a round in which the cluster answered. */
+  async confirm(): Promise<void> {
+    for (const [key, reason] of this.#book.refused) throw new Error(`${describeKey(key)} could not be read: ${reason}`);
+    if (performance.now() - this.#pingedMs < PING_MS) return;
+    this.#pingedMs = performance.now();
+    await this.#reply.write(requestBytes(['PING']));
   }
 
-  /** What is gone is told of one by one. */
-  async databases(): Promise<readonly number[]> {
-    return [];
+  keys(): never {
+    throw new Error(RESYNC);
   }
-
-  async *names(): AsyncGenerator<readonly Buffer[], void> {}
 
   writeLibraries(payload: Buffer): Promise<void> {
     return this.#send(0, [['FUNCTION', 'RESTORE', payload, 'FLUSH']]);
   }
 
-  write(db: number, name: Buffer, value: SentValue): Promise<void> {
-    return this.#send(db, writingCommands(name, value));
+  async write(db: number, name: Buffer, sent: SentValue): Promise<string | undefined> {
+    const { fieldTtls } = this.#kind;
+    const commands = writingCommands(name, sent, fieldTtls !== 'no');
+    const isArray = !sent.isString && sent.value[0] === WRITTEN_TYPES.array;
+    // A replica that refuses an array must not keep the previous value.
+    await this.#send(db, isArray ? [['DEL', name], ...commands] : commands);
+    if (isArray) return 'it is an array, which a replica drops unless it is Redis 8.8 or later';
+    if (fieldTtls === 'yes' || firstFieldExpiryMs(sent) === undefined) return undefined;
+    return 'its fields have TTLs, which a replica drops unless it is Redis 7.4, Valkey 9 or later';
   }
 
   remove(db: number, name: Buffer): Promise<void> {
     return this.#send(db, [['DEL', name]]);
   }
 
-  async #ping({ refused }: CopyBook): Promise<never> {
-    for (;;) {
-      await setTimeout(PING_MS, undefined, { ref: false });
-      for (const reason of refused.values()) throw new Error(`a key could not be read: ${reason}`);
-      await this.#reply.write(requestBytes(['PING']));
+  /** Queues the keys that the dump file may not hold completely. */
+  async #sendRest(source: InnerSource, session: CopySession, { databases, arrays }: SentFile): Promise<void> {
+    for (const type of ['hash', ...(arrays > 0 ? ['array'] : [])]) {
+      for (const db of databases) {
+        for await (const names of source.names(db, 'TYPE', type)) await session.enqueue(db, names);
+      }
     }
   }
 
-  /** These stay together. */
+  /** Logs keys that differ. Rejects when the replica is gone or silent. */
+  async #watch(server: Server, client: number, signal: AbortSignal): Promise<never> {
+    let logged = { count: 0, atMs: Number.NEGATIVE_INFINITY };
+    for (;;) {
+      await setTimeout(Math.min(WATCH_MS, this.#timeoutMs), undefined, { signal, ref: false });
+      if (this.#reply.isClientGone) throw new Error('the client has gone');
+      const nowMs = performance.now();
+      const isExpected = this.#kind.acknowledges || this.#session === undefined;
+      const silentMs = nowMs - Math.max(this.input.receivedMs, this.#fileSentMs ?? nowMs);
+      if (isExpected && silentMs > this.#timeoutMs) throw new Error('the replica has stopped acknowledging');
+      const count = this.#book.differenceCount;
+      if (count === 0 || count === logged.count || nowMs - logged.atMs < LOG_MS) continue;
+      logged = { count, atMs: nowMs };
+      const examples: string[] = [];
+      for (const line of this.#book.differences()) if (examples.push(line) === LOGGED_KEYS_MAX) break;
+      server.log.warn(
+        { client, keys: count, examples: examples.join('; ') },
+        'a replica may not have an exact copy of some keys',
+      );
+    }
+  }
+
+  /** Sends the commands without others in between. */
   #send(db: number, commands: readonly Words[]): Promise<void> {
     const all = db === this.#selected ? commands : [['SELECT', `${db}`], ...commands];
     this.#selected = db;

@@ -1,74 +1,93 @@
-/** The cluster that is left: its keys, and which of them change. */
+/** The cluster that is copied, as a client sees it: its keys, and which of them change. */
 import type { AskedNode } from '../dump-files/export-keys.js';
-import { NodeClient, type NodeReply } from '../dump-files/node-client.js';
+import type { NodeClient, NodeReply } from '../dump-files/node-client.js';
 import { patiently } from '../dump-files/patience.js';
 import type { NodeAddress } from '../status/connection-options.js';
+import { type ClusterNode, nameOf, nodesIn } from './cluster-nodes.js';
 import { Connections } from './connections.js';
 import type { CopySource } from './copy-session.js';
 import { accepted } from './faults.js';
+import type { Timeouts } from './limits.js';
 
-const KEYS_A_STEP = '500';
+const KEYS_PER_STEP = '500';
 const CHANNEL = '__redis__:invalidate';
 
 export class Source implements CopySource {
-  /**
-   * Hears the names of keys that were written since `open`, of whatever database, through any node. Undefined: any key may have been.
-   */
+  /** Gets the names of keys that were written since `open`, in any database, through any node. Undefined: any key may have been. */
   changed: (names: readonly string[] | undefined) => void = () => undefined;
-  /** Rejects when the node is gone. */
-  readonly lost: Promise<never>;
-  readonly #address: NodeAddress;
-  /** Asks about all databases in turn. It also has the node tell of changes. */
-  readonly #asking: NodeClient;
-  readonly #hearing: NodeClient;
-  readonly #connections = new Connections();
+  /** As of the last barrier: why acknowledged writes may be unreadable. Undefined: they are not. */
+  outage: string | undefined;
+  readonly address: NodeAddress;
+  readonly #connections: Connections;
+  readonly #silenceMs: number;
+  /** Has tracking turned on, and selects each database in turn. */
+  readonly #control: NodeClient;
+  /** Receives the notifications. */
+  readonly #subscriber: NodeClient;
+  readonly #subscriberId: string;
+  #onPong: () => void = () => undefined;
 
-  private constructor(address: NodeAddress, asking: NodeClient, hearing: NodeClient) {
-    this.#address = address;
-    this.#asking = asking;
-    this.#hearing = hearing;
-    const lost = new Promise<never>((_, reject) => {
-      hearing.listen((message) => {
-        const [, , names] = message as readonly [Buffer, Buffer, readonly Buffer[] | null];
-        this.changed(names?.map((name) => name.toString('latin1')));
-      }, reject);
-    });
-    this.lost = Promise.race([lost, this.#connections.lost]);
-    this.lost.catch(() => undefined);
+  private constructor(
+    address: NodeAddress,
+    connections: Connections,
+    silenceMs: number,
+    [control, subscriber]: readonly [NodeClient, NodeClient],
+    subscriberId: string,
+  ) {
+    this.address = address;
+    this.#connections = connections;
+    this.#silenceMs = silenceMs;
+    this.#control = control;
+    this.#subscriber = subscriber;
+    this.#subscriberId = subscriberId;
   }
 
-  /** Rejects if the node can't be reached, or does not tell of changes. */
-  static async open(address: NodeAddress): Promise<Source> {
-    const asking = await NodeClient.open(address);
-    const source = new Source(address, asking, await NodeClient.open(address));
+  /** Rejects if the node can't be reached, or refuses tracking. */
+  static async open(address: NodeAddress, timeouts: Timeouts): Promise<Source> {
+    const connections = new Connections(timeouts);
+    let source: Source | undefined;
+    const subscribe = async (): Promise<Source> => {
+      const control = await connections.openPinged(address);
+      const subscriber = await connections.open(address, (message) => {
+        if (source !== undefined) source.#receive(message);
+      });
+      const id = accepted(await subscriber.ask('CLIENT', 'ID'));
+      accepted(await subscriber.ask('SUBSCRIBE', CHANNEL));
+      source = new Source(address, connections, timeouts.silenceMs, [control, subscriber], `${id}`);
+      await source.#track();
+      return source;
+    };
     try {
-      await source.#listen();
+      return await Promise.race([subscribe(), connections.lost]);
     } catch (error) {
-      source.close();
+      connections.close();
       throw error;
     }
-    return source;
   }
 
-  /** Addresses of all nodes. */
-  async nodes(): Promise<readonly NodeAddress[]> {
-    const ranges = accepted(await this.#askCluster('SLOTS')) as readonly (readonly NodeReply[])[];
-    const nodes = new Map<string, NodeAddress>();
-    for (const [, , ...owners] of ranges) {
-      for (const owner of owners as readonly (readonly NodeReply[])[]) {
-        const [host, port] = [String(owner[0] ?? '') || this.#address.host, Number(owner[1])];
-        nodes.set(`${host}:${port}`, { ...this.#address, host, port });
-      }
-    }
-    return [...nodes.values()];
+  /** Rejects when a connection is lost. */
+  get lost(): Promise<never> {
+    return this.#connections.lost;
+  }
+
+  async nodes(): Promise<readonly ClusterNode[]> {
+    // Not on the control connection: after a CLUSTER command, DBSIZE counts only the keys of one node.
+    return nodesIn(accepted(await (await this.database(0)).ask('CLUSTER', 'NODES')), this.address);
+  }
+
+  async barrier(): Promise<void> {
+    // Repeated, this collects the pending notifications of all nodes. The PING then queues behind them.
+    await this.#track();
+    await this.#pingSubscriber();
+    this.outage = outageIn(await this.#control.ask('INFO', 'dynamo'));
   }
 
   async sizes(): Promise<readonly number[]> {
     const sizes: number[] = [];
     for (;;) {
       const [selected, size] = await Promise.all([
-        this.#asking.ask('SELECT', `${sizes.length}`),
-        patiently(() => this.#asking.ask('DBSIZE')),
+        this.#control.ask('SELECT', `${sizes.length}`),
+        patiently(() => this.#control.ask('DBSIZE')),
       ]);
       if (selected instanceof Error && sizes.length > 0) return sizes;
       accepted(selected);
@@ -77,48 +96,61 @@ export class Source implements CopySource {
   }
 
   async libraries(): Promise<Buffer> {
-    return accepted(await patiently(() => this.#asking.ask('FUNCTION', 'DUMP'))) as Buffer;
+    return accepted(await patiently(() => this.#control.ask('FUNCTION', 'DUMP'))) as Buffer;
   }
 
-  /** Whether the node of that id belongs to it. */
-  async hasNode(id: string): Promise<boolean> {
-    return String(accepted(await this.#askCluster('NODES'))).includes(id);
-  }
-
-  /** A connection to that database. */
   database(db: number): Promise<NodeClient> {
-    return this.#connections.to(this.#address, db);
+    return this.#connections.to(this.address, db);
   }
 
-  /** The names of all keys of a database, some of them twice. */
   async *names(db: number): AsyncGenerator<readonly Buffer[], void> {
-    const client = await this.database(db);
-    yield* scan(client, 'SCOPE', 'cluster');
-  }
-
-  /** Who asks that is told only each node's own number of keys from then on. */
-  async #askCluster(what: string): Promise<NodeReply> {
-    return (await this.database(0)).ask('CLUSTER', what);
-  }
-
-  async #listen(): Promise<void> {
-    const id = accepted(await this.#hearing.ask('CLIENT', 'ID'));
-    accepted(await this.#hearing.ask('SUBSCRIBE', CHANNEL));
-    accepted(await this.#asking.ask('CLIENT', 'TRACKING', 'ON', 'REDIRECT', `${id}`, 'BCAST'));
+    yield* scan(await this.database(db), 'SCOPE', 'cluster');
   }
 
   close(): void {
-    this.#asking.close();
-    this.#hearing.close();
     this.#connections.close();
+  }
+
+  async #track(): Promise<void> {
+    const ask = (): Promise<NodeReply> =>
+      this.#control.ask('CLIENT', 'TRACKING', 'ON', 'REDIRECT', this.#subscriberId, 'BCAST');
+    accepted(await patiently(ask));
+  }
+
+  async #pingSubscriber(): Promise<void> {
+    let timer: NodeJS.Timeout | undefined;
+    const pong = new Promise<void>((resolve, reject) => {
+      this.#onPong = resolve;
+      timer = setTimeout(() => reject(new Error(`${nameOf(this.address)} does not answer`)), this.#silenceMs).unref();
+    });
+    // The client takes the next message for the reply, even if that is a notification.
+    const next = this.#subscriber.ask('PING').then((message) => this.#receive(message));
+    await Promise.all([next, pong]).finally(() => clearTimeout(timer));
+  }
+
+  #receive(message: NodeReply): void {
+    const [kind, , names] = Array.isArray(message) ? message : [];
+    // Anything else answers the PING. An error, such as NOPERM, proves the same as a pong.
+    if (String(kind) !== 'message') this.#onPong();
+    else this.changed((names as readonly Buffer[] | null)?.map((name) => name.toString('latin1')));
   }
 }
 
-/** All names, a few hundred at a time. */
+/** An acknowledged write is on W nodes, so all of its copies can be unreachable once W nodes are down. */
+function outageIn(info: NodeReply): string | undefined {
+  const text = String(info);
+  const count = (field: string): number => Number(new RegExp(`^${field}:(\\d+)`, 'm').exec(text)?.[1] ?? 0);
+  const down = count('nodes') - count('nodes_reachable');
+  const w = Math.min(...Array.from(text.matchAll(/^keyspace_.*[:,]w=(\d+)/gm), ([, quorum]) => Number(quorum)));
+  if (down < w) return undefined;
+  return `${down} of ${count('nodes')} nodes are down, and may have the only copies of writes that were acknowledged with W=${w}`;
+}
+
+/** All keys of the selected database, a few hundred at a time. */
 export async function* scan(client: AskedNode, ...options: readonly string[]): AsyncGenerator<readonly Buffer[], void> {
   let cursor = '0';
   do {
-    const step = await patiently(() => client.ask('SCAN', cursor, 'COUNT', KEYS_A_STEP, ...options));
+    const step = await patiently(() => client.ask('SCAN', cursor, 'COUNT', KEYS_PER_STEP, ...options));
     const [next, names] = accepted(step) as [Buffer, Buffer[]];
     yield names;
     cursor = next.toString('latin1');

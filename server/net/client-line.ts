@@ -79,7 +79,7 @@ export function clientLine(connection: ListedClient, nowUs: number): string {
 /** Redis's letters for the client's state; `N` if there are none. */
 export function flagsOf(connection: ListedClient): string {
   const letters =
-    (connection.isReplica ? 'S' : '') +
+    (connection.replica !== undefined ? 'S' : '') +
     (connection.isMonitor ? 'O' : '') +
     (connection.subscriptions === undefined ? '' : 'P') +
     (connection.block === undefined ? '' : 'b') +

@@ -58,8 +58,8 @@ export class ClientState {
   tracker: Tracker | undefined = undefined;
   /** What a running transaction or script publishes: it is sent when that has taken effect. */
   outbox: Outgoing[] | undefined = undefined;
-  /** Set by `SYNC`. It is sent a dump file and changes, and nothing is read that it sends. */
-  isReplica = false;
+  /** Set by `SYNC`. What the client sends then goes to `receive`, not to commands. `status`: its line in `INFO replication`, if any. */
+  replica: { receive(chunk: Buffer): void; status(): string | undefined } | undefined = undefined;
   /** Is called once, when bytes were sent or the client has gone. For a reply that is made while it is sent. */
   whenSent: (() => void) | undefined = undefined;
 

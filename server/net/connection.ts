@@ -132,7 +132,7 @@ export class ClientConnection extends ClientState {
   /** How long the client has read nothing although replies wait for it, in µs. */
   stalledUs(nowUs: number): number {
     // A replica that loads its file reads nothing.
-    return !this.isReplica && (this.requests.isHeld || this.isClosing) ? this.replies.stalledUs(nowUs) : 0;
+    return this.replica === undefined && (this.requests.isHeld || this.isClosing) ? this.replies.stalledUs(nowUs) : 0;
   }
 
   /** Its line in `CLIENT LIST`. */
@@ -143,7 +143,7 @@ export class ClientConnection extends ClientState {
   /** Takes no more requests. Closes when all earlier ones are answered and the replies are sent. */
   closeAfterReplies(): void {
     // What its command waits for may never come.
-    if (this.block?.ended !== undefined || this.isReplica) {
+    if (this.block?.ended !== undefined || this.replica !== undefined) {
       this.close('it waited for something');
       return;
     }

@@ -216,7 +216,10 @@ export class RequestLine implements TurnGuest {
     if (connection.isClosed) return;
     const nowUs = clock.monotonicUs();
     connection.lastInteractionUs = nowUs;
-    if (connection.isReplica) return;
+    if (connection.replica !== undefined) {
+      connection.replica.receive(chunk);
+      return;
+    }
     if (!share.begin(nowUs) && !this.#reader.holding) this.#waitForTurn();
     this.#reader.feed(chunk);
     share.end();

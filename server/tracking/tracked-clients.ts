@@ -14,7 +14,7 @@ const SCRIPTS: readonly string[] = ['eval', 'evalsha', 'fcall', 'eval_ro', 'eval
 interface TrackingParts {
   readonly timers: Timers;
   /** Tells what is written in the cluster. */
-  readonly writes: Pick<Tracking, 'begin' | 'end'>;
+  readonly writes: Pick<Tracking, 'begin' | 'catchUp' | 'end'>;
   readonly clients: { byId(id: number): ClientConnection | undefined };
   readonly commands: CommandTable;
   /** How many keys are tracked at most. 0: any number. */
@@ -62,8 +62,12 @@ export class TrackedClients implements WriteListener {
     return this.#byPrefix.size;
   }
 
-  /** Resolves when the client will hear of each change, wherever it is made. `prefixes` are added to those that it has. */
+  /**
+   * Resolves when the client will be notified of every change on any node. `prefixes` are added to those that it has. For a client that
+   * is already tracking with `BCAST` this is a barrier: it resolves after all earlier writes were collected from the other nodes.
+   */
   begin(client: ClientConnection, choice: TrackingChoice, prefixes: readonly string[]): Promise<unknown> {
+    const isBarrier = client.tracker !== undefined && choice.isBroadcast;
     const tracker = client.tracker ?? this.#trackerOf(client, choice);
     client.tracker = tracker;
     tracker.choice = choice;
@@ -74,7 +78,7 @@ export class TrackedClients implements WriteListener {
       const trackers = this.#byPrefix.get(prefix) ?? new Set();
       this.#byPrefix.set(prefix, trackers.add(tracker));
     }
-    return this.#parts.writes.begin(this);
+    return isBarrier ? this.#parts.writes.catchUp() : this.#parts.writes.begin(this);
   }
 
   end(client: ClientConnection): void {

@@ -118,6 +118,16 @@ function transfers({ server, slot }: Call): void {
   slot.complete();
 }
 
+/** Repairs all that this node shares with reachable nodes. Replies with the number of comparisons and hints that are still pending. */
+function syncAll({ server: { node }, slot }: Call): void {
+  const deliverable = node.hints.byTarget().filter(({ target }) => node.isReachable(target));
+  const hintCount = deliverable.reduce((sum, { count }) => sum + count, node.hints.loaded ? 0 : 1);
+  void node.antiEntropy.compareWithAll().then((unfinished) => {
+    slot.out.integer(unfinished + hintCount);
+    slot.complete();
+  });
+}
+
 function sync(call: Call): void {
   const { server, slot, args } = call;
   const { antiEntropy, membership } = server.node;
@@ -131,6 +141,10 @@ function sync(call: Call): void {
   }
   if (args.length > 3) {
     refuse(server, slot, wrongArity('dynamo|sync'));
+    return;
+  }
+  if (argument.toString('latin1').toUpperCase() === 'ALL') {
+    syncAll(call);
     return;
   }
   const { partitionCount } = membership.ring();
@@ -295,7 +309,7 @@ const subcommands: readonly CommandRow[] = [
     arity: -2,
     complexity:
       'O(P) where P is the number of partitions; with a partition, what it takes to compare it with each primary',
-    summary: 'Tells how the comparison of replicas stands, or compares one partition now',
+    summary: 'Tells how the comparison of replicas stands, or compares one partition now, or with ALL every partition',
     tips: ['nondeterministic_output'],
     arguments: [{ name: 'partition', type: 'integer', flags: ['optional'] }],
     run: sync,

@@ -106,7 +106,7 @@ function replicationFields(server: Server): InfoField[] {
   const { source, note } = server.following;
   return [
     ...(source === undefined ? ([['role', 'master']] as const) : replicaFields(source, note, server.clock.nowMs())),
-    ['connected_slaves', 0],
+    ...connectedReplicaFields(server),
     ['master_failover_state', 'no-failover'],
     ['master_replid', server.runId],
     ['master_replid2', '0'.repeat(40)],
@@ -117,6 +117,15 @@ function replicationFields(server: Server): InfoField[] {
     ['repl_backlog_first_byte_offset', 0],
     ['repl_backlog_histlen', 0],
   ];
+}
+
+/** The Redis replicas of this node. */
+function connectedReplicaFields({ clients }: Server): InfoField[] {
+  const lines = [...clients].flatMap(({ address, replica }) => {
+    const status = replica?.status();
+    return status === undefined ? [] : `ip=${address.replace(/^\[|\]?:\d+$/g, '')},${status}`;
+  });
+  return [['connected_slaves', lines.length], ...lines.map((line, at): InfoField => [`slave${at}`, line])];
 }
 
 function cpuFields(): InfoField[] {

@@ -11,28 +11,25 @@ test('each key comes once, and is not copied twice at a time', async (t) => {
   t.is(await due.take(), 'b');
   t.is(due.size, 3);
   const next = due.take();
-  due.ended('b', true);
-  due.ended('a', true);
+  due.ended('b');
+  due.ended('a');
   t.is(await next, 'a');
-  due.ended('a', true);
+  due.ended('a');
   t.is(due.size, 0);
 });
 
-test('the lag is that of the key that has waited for longest, also if it could not be copied', async (t) => {
+test('the lag is that of the key that has waited longest, queued or in flight', async (t) => {
   const due = new DueKeys();
   t.is(due.sinceMs, Number.POSITIVE_INFINITY);
   due.add('a', 1);
   due.add('b', 2);
   const first = await due.take();
   t.is(due.sinceMs, 1);
-  due.ended(first ?? '', false);
-  t.is(due.sinceMs, 1);
-  t.is(await due.take(), 'b');
-  due.ended('b', true);
-  t.is(await due.take(), 'a');
+  due.ended(first ?? '');
+  t.is(due.sinceMs, 2);
 });
 
-test('whoever waits for a key hears that none comes any more', async (t) => {
+test('closing the queue wakes the workers that wait', async (t) => {
   const due = new DueKeys();
   const waiting = [due.take(), due.take()];
   due.close();

@@ -103,7 +103,7 @@ test('others are answered while a file is made, also if its client does not read
   t.is(await other.ask('PING'), '+PONG\r\n');
 });
 
-test.serial('a replica gets what changes behind the file, and nothing is read that it sends', async (t) => {
+test.serial('a replica gets changes only after it has acknowledged the file', async (t) => {
   const replica = await telling('capa eof', 'version 8.0.0');
   let received = '';
   replica.socket.on('data', (text) => {
@@ -113,8 +113,13 @@ test.serial('a replica gets what changes behind the file, and nothing is read th
   const [, mark = ''] = await heard(/^\$EOF:(.{40})\r\n/);
   const end = new RegExp(`${mark}.*${mark}`, 's');
   await heard(end);
-  replica.socket.write('REPLCONF ACK 0\r\nnonsense\r\n');
   const other = await server.connect();
+  await other.ask('SET early 1');
+  for (let at = 0; at < 20; at++) t.regex(await other.ask('INFO replication'), /slave0:.*state=send_bulk/);
+  t.true(received.endsWith(mark));
+  replica.socket.write('REPLCONF ACK 0\r\nnonsense\r\n');
+  await heard(/SET\r\n\$5\r\nearly/);
+  await other.ask('DEL early');
   t.regex(await other.ask('CLIENT LIST'), / flags=S .* cmd=sync /);
   await other.ask('SELECT 5');
   await other.ask('SET of-a-new-database 1 PXAT 4102444800000');
