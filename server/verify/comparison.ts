@@ -59,8 +59,9 @@ export class Comparison {
       else if (atSource.includes(database)) await this.#listAll(source, database, MISSING);
       else await this.#listAll(cluster, database, EXTRA);
     }
-    this.#report.step = 'checking keys again';
+    this.#report.step = 'finishing large keys';
     await this.#firstChecks.drained();
+    this.#report.step = 'checking keys again';
     await this.#recheckBytes.drained();
     await Promise.all([source.assertUnchanged(), cluster.assertUnchanged()]);
   }

@@ -4,7 +4,7 @@ import type { NodeReply } from '../dump-files/node-client.js';
 import { SourceNodes } from '../follow/source-nodes.js';
 import type { NodeAddress } from '../status/connection-options.js';
 import { type InfoFields, readInfo } from '../status/info-text.js';
-import { answered, Connection, type Word } from './connection.js';
+import { Connection, type Word } from './connection.js';
 import { SCAN_COUNT } from './limits.js';
 
 const UNKNOWN_COMMAND = /^ERR unknown command/;
@@ -142,7 +142,7 @@ export class Dataset {
   }
 
   async #openMasters(address: NodeAddress): Promise<void> {
-    const nodes = await answered(this.#seed.name, this.#timeoutMs, () => SourceNodes.of(address));
+    const nodes = await within(this.#timeoutMs, this.#seed.name, SourceNodes.of(address));
     if (nodes === undefined) throw new Error(`${this.#seed.name} is no longer in cluster mode`);
     const { owners, openSlots } = nodes.layout;
     if (openSlots.size > 0) throw new Error('slots of the Redis Cluster are being moved: wait until that has finished');
@@ -168,6 +168,13 @@ async function required(
   if (!(reply instanceof Error)) return reply;
   if (ifUnknown !== undefined && UNKNOWN_COMMAND.test(reply.message)) return ifUnknown;
   throw server.refusal(words[0], reply);
+}
+
+function within<T>(timeoutMs: number, server: string, work: Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => reject(new Error(`${server} has not replied for ${timeoutMs / 1000} s`)), timeoutMs);
+    work.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
 }
 
 function assertLinked(server: Connection, info: InfoFields): void {

@@ -1,5 +1,4 @@
 /** `cartwheel verify` with sources that change, fail, refuse, or need TLS. */
-import { spawnSync } from 'node:child_process';
 import test, { type ExecutionContext } from 'ava';
 import { NODE_PROGRAM } from '../../../scripts/processes/node-start.js';
 import { freePorts } from '../../../scripts/processes/ports.js';
@@ -42,10 +41,10 @@ async function proxyWith(t: ExecutionContext, command: string, act: (proxy: Faul
   return proxy.port;
 }
 
-/** Blocks this process, so the source has run the command before the proxy forwards anything else. */
-function writeNow(...words: string[]): void {
-  const { status, stderr } = spawnSync('redis-cli', ['-e', '-p', `${redis.port}`, ...words]);
-  if (status !== 0) throw new Error(`redis-cli ${words.join(' ')}: ${stderr}`);
+/** Holds back the current request until `work` has finished. */
+function holdDuring(proxy: FaultyProxy, work: Promise<unknown>): void {
+  proxy.stall();
+  void work.then(() => proxy.resume());
 }
 
 function untilSays(port: number, command: string, pattern: RegExp): Promise<void> {
@@ -57,7 +56,9 @@ function untilSays(port: number, command: string, pattern: RegExp): Promise<void
 
 test.serial('a key that is equal at the second check is not a difference', async (t) => {
   let reads = 0;
-  const port = await proxyWith(t, 'GET', () => writeNow('SET', 'key', ++reads === 1 ? 'ahead' : '0'));
+  const port = await proxyWith(t, 'GET', (proxy) =>
+    holdDuring(proxy, send(redis.port, `SET key ${++reads === 1 ? 'ahead' : 0}`)),
+  );
   const { isSame, output } = await runVerify(port, node.port);
   t.true(isSame);
   t.regex(output, /^equal when checked again: 1$/m);
@@ -67,8 +68,7 @@ test.serial('a key that expires while it is read is not a difference', async (t)
   await send(redis.port, 'SADD brief a');
   await send(node.port, 'SADD brief a');
   const port = await proxyWith(t, 'SSCAN', (proxy) => {
-    proxy.stall();
-    void Promise.all([redis, node].map((server) => send(server.port, 'PEXPIREAT brief 1'))).then(() => proxy.resume());
+    holdDuring(proxy, Promise.all([redis, node].map((server) => send(server.port, 'PEXPIREAT brief 1'))));
   });
   const { isSame, output } = await runVerify(port, node.port);
   t.true(isSame);
@@ -76,7 +76,7 @@ test.serial('a key that expires while it is read is not a difference', async (t)
 });
 
 test.serial('a key that keeps changing is unverified', async (t) => {
-  const port = await proxyWith(t, 'GET', () => writeNow('INCR', 'key'));
+  const port = await proxyWith(t, 'GET', (proxy) => holdDuring(proxy, send(redis.port, 'INCR key')));
   t.like(await runVerify(port, node.port), {
     isSame: false,
     findings: ['unverified: db 0 "key": it keeps changing (last seen: value: "5" at the source, "0" in the cluster)'],
@@ -101,6 +101,14 @@ test.serial('the documented rights are enough, and a refusal fails the compariso
     await send(redis.port, `ACL SETUSER ann reset on >pw ${RIGHTS} ${denied}`);
     await t.throwsAsync(runVerify(url, node.port), { message: /refused .*NOPERM/ }, denied);
   }
+});
+
+test.serial('no reply is used after a refused SELECT', async (t) => {
+  await send(redis.port, `ACL SETUSER ann reset on >pw ${RIGHTS}`);
+  const port = await proxyWith(t, 'FUNCTION', (proxy) =>
+    holdDuring(proxy, send(redis.port, 'ACL SETUSER ann -select')),
+  );
+  await t.throwsAsync(runVerify(`redis://ann:pw@127.0.0.1:${port}`, node.port), { message: /refused SELECT: NOPERM/ });
 });
 
 test.serial('a replica is compared only while it has a link to its master', async (t) => {
@@ -140,13 +148,10 @@ test.serial('all masters of a Redis Cluster are compared, unless slots are being
   ]);
 
   const [id] = await send(second, 'CLUSTER MYID');
-  const beginMove = (): Promise<unknown> => send(first, `CLUSTER SETSLOT 1 MIGRATING ${id}`);
   const proxy = await FaultyProxy.start(node.port);
   t.teardown(() => proxy.close());
   proxy.onRequest = (chunk) => {
-    if (!chunk.includes('FUNCTION')) return;
-    proxy.stall();
-    void beginMove().then(() => proxy.resume());
+    if (chunk.includes('FUNCTION')) holdDuring(proxy, send(first, `CLUSTER SETSLOT 1 MIGRATING ${id}`));
   };
   await t.throwsAsync(runVerify(first, proxy.port), { message: /slots .* moved during the comparison/ });
   await t.throwsAsync(runVerify(second, node.port), { message: /slots .* are being moved/ });
