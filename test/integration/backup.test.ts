@@ -6,6 +6,7 @@ import test from 'ava';
 import { Redis } from 'ioredis';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/processes/node-start.js';
 import { removeFolder } from '../../scripts/processes/remove-folder.js';
+import { byMode } from '../run-mode.js';
 import { READY_MS, runProgram, TestCluster, temporaryFolder } from './processes.js';
 
 const KEYS = 1_000;
@@ -19,7 +20,7 @@ const cartwheel = (...words: (string | number)[]) =>
   runProgram(process.execPath, [...nodeFlags(), NODE_PROGRAM, ...words]);
 
 test.serial(
-  'a backup is made while clients write and a node dies, and restored into one node and into five',
+  'a backup is made while clients write and a node dies, and restored into clusters of other sizes',
   async (t) => {
     const folder = temporaryFolder();
     t.teardown(() => removeFolder(folder));
@@ -31,7 +32,7 @@ test.serial(
       [0, `libraries of functions: 1\nkeys: ${(KEYS + COUNTERS + 2).toLocaleString('en-US')}\n`],
     );
 
-    for (const nodeCount of [1, 5]) {
+    for (const nodeCount of byMode([1], [1, 5])) {
       const cluster = await TestCluster.start({ nodeCount });
       const [port = 0] = cluster.ports;
       const client = new Redis(port);
@@ -86,7 +87,7 @@ async function backUp(file: string): Promise<[before: number[], after: number[]]
     const writing = (async () => {
       while (!isOver) await count();
     })();
-    const exporting = cartwheel('export', file, '--port', port, '--user', 'backup', '--pass', 'secret');
+    const exporting = cartwheel('backup', file, '--port', port, '--user', 'backup', '--pass', 'secret');
     await cluster.node(2).kill();
     const { code, output, errorOutput } = await exporting;
     isOver = true;

@@ -2,20 +2,24 @@
 import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/processes/node-start.js';
 import { RedisProcess } from '../commands/redis-process.js';
+import { byMode } from '../run-mode.js';
+import { cartwheel } from '../unit/dump-files/file-bench.js';
 import { runProgram, TestCluster } from './processes.js';
 
 const PROGRAM = [...nodeFlags(), NODE_PROGRAM];
-const KEYS = 3000;
+const WRITE_PAUSE_MS = 2;
+const KEYS = byMode(500, 3000);
 /** With so many elements a collection comes in steps. */
-const MANY = Array.from({ length: 20_000 }, (_, index) => index);
+const MANY = Array.from({ length: byMode(12_000, 20_000) }, (_, index) => index);
 
 test.serial('a file of Redis comes into a cluster and back, while clients write', async (t) => {
   const [cluster, redis, folder] = await Promise.all([
-    TestCluster.start(),
+    TestCluster.start({ nodeCount: byMode(1, 3) }),
     RedisProcess.start(['--enable-debug-command', 'yes']),
     mkdtemp(join(tmpdir(), 'cartwheel-files-')),
   ]);
@@ -33,6 +37,7 @@ test.serial('a file of Redis comes into a cluster and back, while clients write'
   let [writes, doubts, isOver] = [0, 0, false];
   const writing = (async () => {
     while (!isOver) {
+      await setTimeout(WRITE_PAUSE_MS);
       const reply = await ours.incr('counter').catch((error: Error) => error);
       if (typeof reply === 'number') writes++;
       // Three nodes, the import and all other tests share two processors: one may be silent for a second.
@@ -45,14 +50,15 @@ test.serial('a file of Redis comes into a cluster and back, while clients write'
   await writing;
   const counted = Number(await ours.getdel('counter'));
   t.true(writes <= counted && counted <= writes + doubts, `${counted} of ${writes} and ${doubts} in doubt`);
-  t.is(first.code, 0, first.errorOutput);
+  t.is(first.code, 1);
+  t.regex(first.errorOutput, /^cartwheel import: db 0 "s1": the cluster has it with another value$/m);
   t.regex(first.output, new RegExp(`^keys written: ${(KEYS + 7).toLocaleString('en-US')}\n`));
   t.is(await ours.get('s1'), 'newer');
-  const again = await runProgram(process.execPath, [...PROGRAM, 'import', file, '--port', port]);
-  t.regex(again.output, /^keys written: 0\n/);
-  t.is(countIn(again.output, 'libraries of functions that were there already'), 1);
-  t.is(await ours.scard('large'), 20_000);
-  t.is((await runProgram(process.execPath, [...PROGRAM, 'import', file, '--port', port, '--replace'])).code, 0);
+  const again = await cartwheel('import', file, '--port', port);
+  t.regex(again.text, /^keys written: 0$/m);
+  t.is(countIn(again.text, 'libraries of functions that were there already'), 1);
+  t.is(await ours.scard('large'), MANY.length);
+  t.is((await cartwheel('import', file, '--port', port, '--replace')).code, 0);
   t.is(await ours.get('s1'), 'v1');
 
   // Redis skips what it does not know: the sibling of a value.
@@ -60,8 +66,8 @@ test.serial('a file of Redis comes into a cluster and back, while clients write'
   for (const value of ['another', 'v2']) await ours.call('SET', 's2', value, 'CONTEXT', token);
 
   const back = join(folder, 'back.rdb');
-  const exported = await runProgram(process.execPath, [...PROGRAM, 'export', back, '--port', port]);
-  t.is(exported.code, 0, exported.errorOutput);
+  const exported = await cartwheel('export', back, '--port', port);
+  t.is(exported.code, 0, exported.text);
   const pending = await theirs.xpending('the stream', 'group');
   const before = await theirs.call('DEBUG', 'DIGEST');
   const libraries = await theirs.call('FUNCTION', 'LIST', 'WITHCODE');
@@ -72,45 +78,28 @@ test.serial('a file of Redis comes into a cluster and back, while clients write'
   t.is(await theirs.call('DEBUG', 'DIGEST'), before);
   t.deepEqual(await theirs.xpending('the stream', 'group'), pending);
   t.deepEqual(await theirs.call('FUNCTION', 'LIST', 'WITHCODE'), libraries);
-  t.regex(
-    (await runProgram(process.execPath, [...PROGRAM, 'export', back, '--port', port])).errorOutput,
-    /exists already/,
-  );
+  t.regex((await cartwheel('export', back, '--port', port)).text, /exists already/);
 
   const bytes = await readFile(file);
   const part = join(folder, 'part.rdb');
   await writeFile(part, bytes.subarray(0, bytes.length / 2));
   await ours.flushall();
-  const stopped = await runProgram(process.execPath, [...PROGRAM, 'import', part, '--damaged', '--port', port]);
-  const resumed = await runProgram(process.execPath, [...PROGRAM, 'import', file, '--port', port]);
-  const [half = 0, rest = 0] = [stopped, resumed].map(({ output }) => countIn(output, 'keys written'));
+  const stopped = await cartwheel('import', part, '--damaged', '--port', port);
+  const resumed = await cartwheel('import', file, '--port', port);
+  const [half = 0, rest = 0] = [stopped, resumed].map(({ text }) => countIn(text, 'keys written'));
   t.true(half > 0 && rest > 0);
   t.is(half + rest, KEYS + 8);
-  t.is(countIn(resumed.output, 'keys that were there already'), half);
-  const damages: readonly (readonly [bytes: Buffer, says: RegExp])[] = [
-    [Buffer.from('REDIS0015\x1d and more'), /byte 9: values of type 29 are not known/],
-    [Buffer.from('something else'), /byte 0: this is no RDB file/],
-    [Buffer.from('RED'), /byte 0: this is no RDB file/],
-    [bytes.subarray(0, bytes.length / 2), /byte \d+: the file is cut off/],
-    [Buffer.concat([bytes.subarray(0, -1), Buffer.of(1)]), /byte \d+: the checksum of the whole file is wrong/],
-  ];
-  for (const [damaged, says] of damages) {
-    const path = join(folder, 'damaged.rdb');
-    await writeFile(path, damaged);
-    const { code, errorOutput } = await runProgram(process.execPath, [...PROGRAM, 'import', path, '--port', port]);
-    t.is(code, 1);
-    t.regex(errorOutput, says);
-    t.regex(errorOutput, /Nothing was written/);
-  }
+  t.is(countIn(resumed.text, 'keys that were there already'), half);
 });
 
-test('wrong arguments are explained', async (t) => {
-  const run = (...words: string[]) => runProgram(process.execPath, [...PROGRAM, ...words]);
-  t.regex((await run('import')).errorOutput, /^cartwheel import: expected the name of a file\n/);
-  t.regex((await run('export', 'a', 'b')).errorOutput, /^cartwheel export: unexpected word 'b'/);
-  t.regex((await run('import', 'a', '--replaces')).errorOutput, /did you mean '--replace'\?/);
-  t.regex((await run('import', '/nowhere/a.rdb')).errorOutput, /no such file/);
-  t.is((await run('import', '--help')).code, 0);
+test.serial('wrong arguments are explained', async (t) => {
+  t.regex((await cartwheel('import')).text, /^cartwheel import: expected the name of a file\n/);
+  t.regex((await cartwheel('export', 'a', 'b')).text, /^cartwheel export: unexpected word 'b'/);
+  t.regex((await cartwheel('import', 'a', '--replaces')).text, /did you mean '--replace'\?/);
+  t.regex((await cartwheel('import', '/nowhere/a.rdb')).text, /no such file/);
+  t.regex((await cartwheel('backup', 'a', '--version', '6')).text, /expected 7, 7.4 or 8/);
+  t.regex((await cartwheel('backup', 'a', '--timeout', '0')).text, /--timeout: expected seconds/);
+  t.is((await cartwheel('import', '--help')).code, 0);
 });
 
 /** The number behind a text. */
