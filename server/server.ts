@@ -74,6 +74,8 @@ export class Server {
   readonly times: AnswerTimes;
   /** What `HOTKEYS` has counted, or counts. */
   hotKeys: HotKeys | undefined = undefined;
+  /** Keys that the last dump file for `redis-cli --rdb` could not hold completely. */
+  lastDumpInexactKeys = 0;
   readonly monitors: Monitors;
   readonly subscribers: Subscribers;
   readonly tracking: TrackedClients;

@@ -17,7 +17,6 @@ import { BACKLOG_KEYS_MAX, KEYS_IN_FLIGHT_MAX, RETRY_REFUSED_MS, ROUND_PAUSE_MS,
 import { firstFieldExpiryMs, readKey, type SentValue } from './read-value.js';
 
 const POLL_MS = 10;
-const SIBLINGS_LOST = 'it has several siblings, and the target holds only the newest';
 
 /** The cluster. */
 export interface CopySource {
@@ -35,6 +34,8 @@ export interface CopySource {
 
 /** The Redis. Its methods reject with `Refused` if only this key, or the libraries, can't be written. */
 export interface CopyTarget {
+  /** The newest format that it is known to restore. */
+  readonly rdbVersion: number;
   /** Whether it deletes expired fields of hashes by itself. */
   readonly expiresFields: boolean;
   /** Resolves if it is alive and has kept what was written. Rejects otherwise. */
@@ -257,7 +258,7 @@ export class CopySession {
   async #copy(key: string): Promise<void> {
     const book = this.#book;
     const { db, name } = splitKey(key);
-    const value = await readKey(await this.#source.database(db), name);
+    const value = await readKey(await this.#source.database(db), name, this.#target.rdbVersion);
     const expiryMs = value === undefined || this.#target.expiresFields ? undefined : firstFieldExpiryMs(value);
     if (expiryMs === undefined) this.#fieldExpiries.delete(key);
     else this.#fieldExpiries.set(key, expiryMs);
@@ -267,10 +268,9 @@ export class CopySession {
       book.keptKeys.delete(key);
       loss = await this.#target.write(db, name, value);
     } else if (!book.keptKeys.has(key)) await this.#target.remove(db, name);
-    if (value?.siblings === 'visible') loss = SIBLINGS_LOST;
     if (loss === undefined) book.inexact.delete(key);
     else book.inexact.set(key, loss);
-    if (value === undefined || value.siblings === 'none') book.withSiblings.delete(key);
+    if (value === undefined || value.siblings.length === 0) book.withSiblings.delete(key);
     else book.withSiblings.add(key);
     book.copied++;
   }

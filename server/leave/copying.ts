@@ -164,6 +164,7 @@ export class Copying {
 
   #copyTarget(target: Target): CopyTarget {
     return {
+      rdbVersion: target.rdbVersion,
       expiresFields: target.hasFieldTtls,
       confirm: () => target.confirm(),
       keys: () => target.keys(),

@@ -12,39 +12,50 @@ import { randomBytes } from 'node:crypto';
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type FileContent, KeyExport } from '../dump-files/export-keys.js';
+import { type Loss, RDB_VERSION } from '../rdb/versioned-payload.js';
+import { keyOf } from './copy-book.js';
 import type { InnerClient } from './inner-client.js';
 import type { LongReply } from './long-reply.js';
 
 const MARK_BYTES = 20;
 const READ_BYTES = 128 * 1024;
 
-export type SentFile = Pick<KeyExport, 'databases' | 'arrays'>;
+export interface SentFile {
+  /** The databases that have keys. */
+  readonly databases: ReadonlySet<number>;
+  /** What the format of Redis 7.0 lacks, by key as `keyOf` names it. */
+  readonly inexact: ReadonlyMap<string, readonly Loss[]>;
+}
 
-export interface DumpWish {
-  /** Stands before the file. */
+export interface DumpOptions {
+  /** Precedes the file. */
   readonly head: string;
   readonly content: FileContent;
   readonly knowsMarks: boolean;
 }
 
 /**
- * Resolves to the databases that have keys, and how many arrays the file lacks. `folder`: for a file whose length has to be told first. Rejects if nodes can't be
- * reached for long, or the client has gone.
+ * `folder`: for a temporary file, if the length must be sent first. Rejects if nodes stay unreachable, or the client has gone.
  */
 export async function sendDump(
   client: InnerClient,
   reply: LongReply,
-  wish: DumpWish,
+  options: DumpOptions,
   folder: string,
 ): Promise<SentFile> {
-  const { head, content, knowsMarks } = wish;
+  const { head, content, knowsMarks } = options;
   const make = async (write: (bytes: Buffer) => Promise<void>): Promise<SentFile> => {
-    const keys = new KeyExport(client, async (bytes) => {
+    const inexact = new Map<string, readonly Loss[]>();
+    const append = async (bytes: Buffer): Promise<void> => {
       await client.giveWay();
       await write(bytes);
+    };
+    const keys = new KeyExport(client, append, RDB_VERSION.redis70, (db, name, loss) => {
+      const key = keyOf(db, name.toString('latin1'));
+      inexact.set(key, [...(inexact.get(key) ?? []), loss]);
     });
     await keys.run(() => undefined, content);
-    return keys;
+    return { databases: keys.databases, inexact };
   };
   if (knowsMarks) {
     const mark = randomBytes(MARK_BYTES).toString('hex');

@@ -36,8 +36,8 @@ export class InnerSource implements CopySource {
     return accepted(await patiently(() => client.ask('FUNCTION', 'DUMP'))) as Buffer;
   }
 
-  async *names(db: number, ...options: readonly string[]): AsyncGenerator<readonly Buffer[], void> {
-    yield* scan(await this.database(db), 'SCOPE', 'cluster', ...options);
+  async *names(db: number): AsyncGenerator<readonly Buffer[], void> {
+    yield* scan(await this.database(db), 'SCOPE', 'cluster');
   }
 
   async database(db: number): Promise<InnerClient> {

@@ -32,5 +32,7 @@ export const BACKLOG_KEYS_MAX = 1_000_000;
 
 /** A replica that sends nothing for this long after the dump file is disconnected, as by Redis's `repl-timeout`. */
 export const REPLICA_TIMEOUT_MS = 60_000;
+/** Keys that a log line names as examples. */
+export const LOGGED_KEYS_MAX = 10;
 
 assert(ROUND_PAUSE_MS < CONFIRMED_MS_MAX && SCANNED_KEYS_MAX < BACKLOG_KEYS_MAX);

@@ -1,109 +1,97 @@
 /** Reads a key of the cluster, and turns it into commands for a Redis. */
 import type { AskedNode } from '../dump-files/export-keys.js';
-import type { NodeReply } from '../dump-files/node-client.js';
-import { patiently } from '../dump-files/patience.js';
-import { restored } from '../rdb/value-payload.js';
-import { WRITTEN_TYPES } from '../rdb/value-types.js';
-import { accepted } from './faults.js';
+import { type KeySnapshot, readSnapshot } from '../dump-files/key-snapshot.js';
+import { TIMED_HASH } from '../rdb/timed-hash.js';
+import { dumped, restored } from '../rdb/value-payload.js';
+import { type Loss, RDB_VERSION } from '../rdb/versioned-payload.js';
+import { Refused } from './faults.js';
 
 export type Words = readonly (Buffer | string)[];
-type Ask = (...words: Words) => Promise<NodeReply>;
+/** Fields of a hash, by expiry time. */
+export type ExpiringFields = ReadonlyMap<number, readonly Buffer[]>;
 
-const WRONG_TYPE = /^WRONGTYPE /;
-const GONE = -2;
-/** The expiry time of a field that disappeared between two reads of its hash. */
-const EXPIRED = 0;
 const FIELDS_PER_COMMAND = 500;
+const NO_FIELDS: ExpiringFields = new Map();
 
-export interface SentValue {
-  /** A string as it is, or the `DUMP` payload of a collection. */
-  readonly value: Buffer;
-  readonly isString: boolean;
-  /** Absolute, ms; 0: never. */
-  readonly expiryMs: number;
-  /** Concurrent strings that Redis can't keep. `visible`: a plain `GET` returns them, because of `reconcile=siblings`. */
-  readonly siblings: 'none' | 'hidden' | 'visible';
-  /** Fields of a hash, by expiry time. */
-  readonly expiringFields: ReadonlyMap<number, readonly Buffer[]>;
+const LOSS_TEXTS: Readonly<Record<Loss, string>> = {
+  'field-ttls': 'its fields have TTLs, which need Redis 7.4 or Valkey 9',
+  'released-entries': 'it has entries released by XNACK, which need Redis 8.8',
+  idempotency: 'it has idempotency state, which needs Redis 8.8',
+  array: 'it is an array, which needs Redis 8.8',
+  siblings: 'it has several siblings, and Redis holds only the newest',
+};
+
+export interface SentValue extends KeySnapshot {
+  /** If `payload` loses part of a stream or an array: the payload for Redis 8.8. */
+  readonly latest: Buffer | undefined;
+  /** If `payload` loses the TTLs of fields: these TTLs. */
+  readonly expiringFields: ExpiringFields;
 }
-
-const NO_FIELDS: SentValue['expiringFields'] = new Map();
 
 /**
- * Resolves to undefined if there is no such key. Rejects with `Refused` if it can't be read. The reads are not atomic, but a write
- * between them is notified, so the key is read again.
+ * Reads a key for a Redis of this RDB version. Resolves to undefined if there is no such key. Rejects with `Refused` if it can't be read.
  */
-export async function readKey(client: AskedNode, name: Buffer): Promise<SentValue | undefined> {
-  const ask: Ask = (...words) => patiently(() => client.ask(...words));
-  const [seen, expires] = await Promise.all([ask('GET', name, 'CONTEXT'), ask('PEXPIRETIME', name)]);
-  const expiryMs = Number(accepted(expires));
-  if (expiryMs === GONE) return undefined;
-  const common = { expiryMs: Math.max(0, expiryMs), siblings: 'none', expiringFields: NO_FIELDS } as const;
-  if (!isWrongType(seen)) {
-    const [, [value, ...others]] = accepted(seen) as [Buffer, Buffer[]];
-    if (value === undefined) return undefined;
-    if (others.length === 0) return { ...common, value, isString: true };
-    const plain = await ask('GET', name);
-    const isVisible = !isWrongType(plain) && Array.isArray(accepted(plain));
-    return { ...common, value, isString: true, siblings: isVisible ? 'visible' : 'hidden' };
+export async function readKey(client: AskedNode, name: Buffer, version: number): Promise<SentValue | undefined> {
+  const read = async (wanted: number): Promise<KeySnapshot | undefined> => {
+    const snapshot = await readSnapshot(client, name, wanted);
+    if (snapshot instanceof Error) throw new Refused(`the cluster can't read it: ${snapshot.message}`);
+    return snapshot;
+  };
+  const snapshot = await read(version);
+  if (snapshot === undefined) return undefined;
+  const value = { ...snapshot, latest: undefined, expiringFields: NO_FIELDS };
+  if (snapshot.losses.every((loss) => loss === 'siblings')) return value;
+  // A write between the two reads is notified, so the key is read again. An expiry is not: a hash is taken from the second read alone.
+  const latest = await read(RDB_VERSION.redis88);
+  if (latest === undefined) return undefined;
+  if (!snapshot.losses.includes('field-ttls')) return { ...value, latest: latest.payload };
+  if (latest.payload[0] !== TIMED_HASH.type) return readKey(client, name, version);
+  return { ...value, expiryMs: latest.expiryMs, ...splitTimedHash(latest.payload) };
+}
+
+function splitTimedHash(timed: Buffer): Pick<SentValue, 'payload' | 'expiringFields'> {
+  const hash = restored(timed, timed.length);
+  if (typeof hash === 'string') throw new Refused(`the cluster has dumped a damaged hash (${hash})`);
+  const expiringFields = new Map<number, Buffer[]>();
+  for (const [at, expiryMs] of (hash.expiriesMs ?? []).entries()) {
+    if (expiryMs === 0) continue;
+    const same = expiringFields.get(expiryMs) ?? [];
+    same.push(hash.words[2 * at]);
+    expiringFields.set(expiryMs, same);
   }
-  const value = accepted(await ask('DUMP', name));
-  if (!Buffer.isBuffer(value)) return undefined;
-  const expiringFields = value[0] === WRITTEN_TYPES.hash ? await readFieldExpiries(ask, name, value) : NO_FIELDS;
-  return { ...common, value, isString: false, expiringFields };
+  return { payload: dumped(hash), expiringFields };
 }
 
-function isWrongType(reply: NodeReply): boolean {
-  return reply instanceof Error && WRONG_TYPE.test(reply.message);
-}
-
-async function readFieldExpiries(ask: Ask, name: Buffer, payload: Buffer): Promise<SentValue['expiringFields']> {
-  const hash = restored(payload, payload.length);
-  if (typeof hash === 'string') throw new Error(`the cluster has dumped a damaged hash (${hash})`);
-  const byTime = new Map<number, Buffer[]>();
-  for (const fields of batches(hash.words.filter((_, at) => at % 2 === 0))) {
-    const reply = await ask('HPEXPIRETIME', name, 'FIELDS', `${fields.length}`, ...fields);
-    if (isWrongType(reply)) return NO_FIELDS;
-    const times = accepted(reply) as readonly NodeReply[];
-    for (const [at, field] of fields.entries()) {
-      const time = Number(times[at]);
-      if (time < 0 && time !== GONE) continue;
-      const expiryMs = time === GONE ? EXPIRED : time;
-      const same = byTime.get(expiryMs) ?? [];
-      same.push(field);
-      byTime.set(expiryMs, same);
-    }
-  }
-  return byTime;
-}
-
-/** Undefined: no field has a TTL. */
+/** Undefined: `expiringFields` is empty. */
 export function firstFieldExpiryMs({ expiringFields }: SentValue): number | undefined {
   let firstMs: number | undefined;
-  for (const atMs of expiringFields.keys()) if (atMs !== EXPIRED) firstMs = Math.min(atMs, firstMs ?? atMs);
+  for (const atMs of expiringFields.keys()) firstMs = Math.min(atMs, firstMs ?? atMs);
   return firstMs;
 }
 
-/** The commands that give a Redis this value. `withFieldTtls`: whether it knows `HPEXPIREAT`. */
+/** Why a key differs at a target that lacks these parts. Undefined: it does not. */
+export function lossText(losses: readonly Loss[]): string | undefined {
+  return losses.length === 0 ? undefined : losses.map((loss) => LOSS_TEXTS[loss]).join('; ');
+}
+
+export function restoreCommand(name: Buffer, expiryMs: number, payload: Buffer): Words {
+  return ['RESTORE', name, `${expiryMs}`, payload, 'REPLACE', 'ABSTTL'];
+}
+
+/** The commands that give a Redis as much of the value as its RDB version allows. `withFieldTtls`: it knows `HPEXPIREAT`. */
 export function writingCommands(name: Buffer, sent: SentValue, withFieldTtls: boolean): readonly Words[] {
-  const { value, isString, expiryMs, expiringFields } = sent;
-  const write = isString
-    ? ['SET', name, value, ...(expiryMs === 0 ? [] : ['PXAT', `${expiryMs}`])]
-    : ['RESTORE', name, `${expiryMs}`, value, 'REPLACE', 'ABSTTL'];
-  const deletions = batches(expiringFields.get(EXPIRED) ?? []).map((fields) => ['HDEL', name, ...fields]);
-  const timed = withFieldTtls ? [...expiringFields].filter(([atMs]) => atMs !== EXPIRED) : [];
-  return [write, ...deletions, ...expiryCommands(name, new Map(timed))];
+  // The previous value of the key must not stay in its place.
+  if (sent.losses.includes('array')) return [['DEL', name]];
+  const restore = restoreCommand(name, sent.expiryMs, sent.payload);
+  return withFieldTtls ? [restore, ...expiryCommands(name, sent.expiringFields)] : [restore];
 }
 
 /** The commands that set the TTLs of these fields. */
-export function expiryCommands(name: Buffer, expiringFields: SentValue['expiringFields']): readonly Words[] {
+export function expiryCommands(name: Buffer, expiringFields: ExpiringFields): readonly Words[] {
   return [...expiringFields].flatMap(([atMs, fields]) =>
-    batches(fields).map((some) => ['HPEXPIREAT', name, `${atMs}`, 'FIELDS', `${some.length}`, ...some]),
-  );
-}
-
-function batches(fields: readonly Buffer[]): readonly (readonly Buffer[])[] {
-  return Array.from({ length: Math.ceil(fields.length / FIELDS_PER_COMMAND) }, (_, at) =>
-    fields.slice(at * FIELDS_PER_COMMAND, (at + 1) * FIELDS_PER_COMMAND),
+    Array.from({ length: Math.ceil(fields.length / FIELDS_PER_COMMAND) }, (_, part) => {
+      const some = fields.slice(part * FIELDS_PER_COMMAND, (part + 1) * FIELDS_PER_COMMAND);
+      return ['HPEXPIREAT', name, `${atMs}`, 'FIELDS', `${some.length}`, ...some];
+    }),
   );
 }

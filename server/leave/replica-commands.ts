@@ -4,10 +4,14 @@ import { type Call, type CommandRow, refuse } from '../commands/command.js';
 import { SYNTAX_ERROR } from '../commands/errors.js';
 import type { FileContent } from '../dump-files/export-keys.js';
 import type { ClientConnection } from '../net/connection.js';
+import type { Server } from '../server.js';
+import { describeKey } from './copy-book.js';
 import { type SentFile, sendDump } from './dump-reply.js';
 import { InnerClient } from './inner-client.js';
 import { InnerSource } from './inner-source.js';
+import { LOGGED_KEYS_MAX } from './limits.js';
 import { LongReply } from './long-reply.js';
+import { lossText } from './read-value.js';
 import { type ReplicaKind, ReplicaLink } from './replica-link.js';
 
 /** What a client has said of itself by `REPLCONF`. */
@@ -78,6 +82,19 @@ function fieldTtlsOf({ version, isRedis8 }: ReplicaTraits): ReplicaKind['fieldTt
   return isRedis8 ? 'yes' : 'unknown';
 }
 
+/** `redis-cli --rdb` exits with 0 for any complete file, so only the log and `INFO` can say what it lacks. */
+function reportInexact(server: Server, client: number, { inexact }: SentFile): void {
+  server.lastDumpInexactKeys = inexact.size;
+  if (inexact.size === 0) return;
+  const examples = [...inexact]
+    .slice(0, LOGGED_KEYS_MAX)
+    .map(([key, losses]) => `${describeKey(key)}: ${lossText(losses)}`);
+  server.log.warn(
+    { client, keys: inexact.size, examples: examples.join('; ') },
+    'a dump file lacks parts of some keys: cartwheel backup keeps them',
+  );
+}
+
 function sync({ server, connection, args, slot }: Call) {
   const known = traitsOf(connection);
   const { knowsMarks, wantsFileOnly, content, port } = known;
@@ -93,10 +110,7 @@ function sync({ server, connection, args, slot }: Call) {
     const sendFile = async (): Promise<SentFile> => {
       const client = new InnerClient(server, connection);
       const sent = await sendDump(client, reply, { head, content, knowsMarks }, server.config.dir);
-      if (wantsFileOnly && sent.arrays > 0) {
-        const about = { client: connection.id, arrays: sent.arrays };
-        server.log.warn(about, 'a dump file was sent without arrays: cartwheel export --version 8 keeps them');
-      }
+      if (wantsFileOnly) reportInexact(server, connection.id, sent);
       return sent;
     };
     const source = new InnerSource(server, connection);

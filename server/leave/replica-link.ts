@@ -1,14 +1,13 @@
 /** Keeps a Redis replica like the cluster: after the dump file, it gets commands for each key that changes. */
 import { setTimeout } from 'node:timers/promises';
-import { WRITTEN_TYPES } from '../rdb/value-types.js';
+import { RDB_VERSION } from '../rdb/versioned-payload.js';
 import type { Server } from '../server.js';
-import { CopyBook, describeKey } from './copy-book.js';
-import { CopySession, type CopyTarget } from './copy-session.js';
+import { CopyBook, describeKey, splitKey } from './copy-book.js';
+import { CopySession, type CopySource, type CopyTarget } from './copy-session.js';
 import type { SentFile } from './dump-reply.js';
-import type { InnerSource } from './inner-source.js';
-import { BACKLOG_KEYS_MAX, REPLICA_TIMEOUT_MS } from './limits.js';
+import { BACKLOG_KEYS_MAX, LOGGED_KEYS_MAX, REPLICA_TIMEOUT_MS } from './limits.js';
 import type { LongReply } from './long-reply.js';
-import { firstFieldExpiryMs, type SentValue, type Words, writingCommands } from './read-value.js';
+import { lossText, restoreCommand, type SentValue, type Words, writingCommands } from './read-value.js';
 import { ReplicaInput } from './replica-input.js';
 
 /** Minimum time between two pings. */
@@ -16,7 +15,6 @@ const PING_MS = 1000;
 const WATCH_MS = 1000;
 /** Minimum time between two log lines about keys that differ. */
 const LOG_MS = 60_000;
-const LOGGED_KEYS_MAX = 10;
 const NO_DATABASE = -1;
 const MS_PER_SECOND = 1000;
 const RESYNC = 'any key may have changed';
@@ -34,6 +32,8 @@ export interface ReplicaKind {
 export class ReplicaLink implements CopyTarget {
   /** A replica waits for its master to delete what has expired. */
   readonly expiresFields = false;
+  /** No replica sends its RDB version. */
+  readonly rdbVersion = RDB_VERSION.redis70;
   readonly input = new ReplicaInput();
   readonly #book = new CopyBook();
   readonly #reply: LongReply;
@@ -60,7 +60,7 @@ export class ReplicaLink implements CopyTarget {
   }
 
   /** Rejects when the replica is gone or silent, or needs a new dump file. `client`: the id of its connection, for the log. */
-  async run(server: Server, client: number, source: InnerSource, sendFile: () => Promise<SentFile>): Promise<never> {
+  async run(server: Server, client: number, source: CopySource, sendFile: () => Promise<SentFile>): Promise<never> {
     const ended = new AbortController();
     const early = new Set<string>();
     let fail: (reason: Error) => void = () => undefined;
@@ -83,7 +83,7 @@ export class ReplicaLink implements CopyTarget {
       this.#session = session;
       session.changed([...early]);
       early.clear();
-      return Promise.race([session.run(), this.#sendRest(source, session, sent).then(() => failed)]);
+      return Promise.race([session.run(), this.#sendRest(session, sent).then(() => failed)]);
     };
     try {
       return await Promise.race([failed, follow(), this.#watch(server, client, ended.signal)]);
@@ -113,24 +113,21 @@ export class ReplicaLink implements CopyTarget {
   async write(db: number, name: Buffer, sent: SentValue): Promise<string | undefined> {
     const { fieldTtls } = this.#kind;
     const commands = writingCommands(name, sent, fieldTtls !== 'no');
-    const isArray = !sent.isString && sent.value[0] === WRITTEN_TYPES.array;
-    // A replica that refuses an array must not keep the previous value.
-    await this.#send(db, isArray ? [['DEL', name], ...commands] : commands);
-    if (isArray) return 'it is an array, which a replica drops unless it is Redis 8.8 or later';
-    if (fieldTtls === 'yes' || firstFieldExpiryMs(sent) === undefined) return undefined;
-    return 'its fields have TTLs, which a replica drops unless it is Redis 7.4, Valkey 9 or later';
+    // A replica that is too old for the second payload logs an error, and keeps the first.
+    const complete = sent.latest === undefined ? [] : [restoreCommand(name, sent.expiryMs, sent.latest)];
+    await this.#send(db, [...commands, ...complete]);
+    return lossText(sent.losses.filter((loss) => loss !== 'field-ttls' || fieldTtls !== 'yes'));
   }
 
   remove(db: number, name: Buffer): Promise<void> {
     return this.#send(db, [['DEL', name]]);
   }
 
-  /** Queues the keys that the dump file may not hold completely. */
-  async #sendRest(source: InnerSource, session: CopySession, { databases, arrays }: SentFile): Promise<void> {
-    for (const type of ['hash', ...(arrays > 0 ? ['array'] : [])]) {
-      for (const db of databases) {
-        for await (const names of source.names(db, 'TYPE', type)) await session.enqueue(db, names);
-      }
+  /** Queues the keys that the dump file does not hold completely. */
+  async #sendRest(session: CopySession, { inexact }: SentFile): Promise<void> {
+    for (const key of inexact.keys()) {
+      const { db, name } = splitKey(key);
+      await session.enqueue(db, [name]);
     }
   }
 

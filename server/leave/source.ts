@@ -1,7 +1,9 @@
 /** The cluster that is copied, as a client sees it: its keys, and which of them change. */
 import type { AskedNode } from '../dump-files/export-keys.js';
+import { readSnapshot } from '../dump-files/key-snapshot.js';
 import type { NodeClient, NodeReply } from '../dump-files/node-client.js';
 import { patiently } from '../dump-files/patience.js';
+import { RDB_VERSION } from '../rdb/versioned-payload.js';
 import type { NodeAddress } from '../status/connection-options.js';
 import { type ClusterNode, nameOf, nodesIn } from './cluster-nodes.js';
 import { Connections } from './connections.js';
@@ -42,12 +44,14 @@ export class Source implements CopySource {
     this.#subscriberId = subscriberId;
   }
 
-  /** Rejects if the node can't be reached, or refuses tracking. */
+  /** Rejects if the node can't be reached, runs an earlier release, or refuses tracking. */
   static async open(address: NodeAddress, timeouts: Timeouts): Promise<Source> {
     const connections = new Connections(timeouts);
     let source: Source | undefined;
     const subscribe = async (): Promise<Source> => {
       const control = await connections.openPinged(address);
+      const probe = await readSnapshot(control, Buffer.from(CHANNEL), RDB_VERSION.redis70);
+      if (probe instanceof Error && probe.message.includes('earlier release')) throw probe;
       const subscriber = await connections.open(address, (message) => {
         if (source !== undefined) source.#receive(message);
       });

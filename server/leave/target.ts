@@ -3,12 +3,13 @@ import { randomUUID } from 'node:crypto';
 import { slotOf } from '../../cluster/ring/slots.js';
 import type { NodeClient, NodeReply } from '../dump-files/node-client.js';
 import { patiently } from '../dump-files/patience.js';
+import { RDB_VERSION } from '../rdb/versioned-payload.js';
 import type { NodeAddress } from '../status/connection-options.js';
 import { nameOf, nodesIn, type SlotMap, slotMapIn } from './cluster-nodes.js';
 import { Connections } from './connections.js';
 import { accepted, Impossible, Refused } from './faults.js';
 import type { Timeouts } from './limits.js';
-import { firstFieldExpiryMs, type SentValue, type Words, writingCommands } from './read-value.js';
+import { lossText, type SentValue, type Words, writingCommands } from './read-value.js';
 import { scan } from './source.js';
 import { assertMaster, TargetWatch } from './target-watch.js';
 
@@ -20,7 +21,6 @@ const FATAL = /^(?:OOM |MISCONF |NOAUTH |NOPERM .*command)/;
 const DEMOTED = /^(?:READONLY|MASTERDOWN|CLUSTERDOWN) /;
 const NO_SUCH_DATABASE = /DB index is out of range|SELECT is not allowed/;
 const BULK_BYTES_DEFAULT = 512 * 1024 * 1024;
-const FIELD_TTLS_LOST = 'its fields have TTLs, which need Redis 7.4 or Valkey 9';
 /** The start of the names of all connections of this process. */
 const CLIENT_PREFIX = `cartwheel-follow-${randomUUID()}-`;
 
@@ -35,6 +35,7 @@ export class Target {
   #masters: readonly NodeAddress[];
   #nodes: readonly NodeAddress[] = [];
   #hasFieldTtls = false;
+  #rdbVersion: number = RDB_VERSION.redis70;
   #valueBytesMax = BULK_BYTES_DEFAULT;
 
   private constructor(address: NodeAddress, timeouts: Timeouts) {
@@ -63,6 +64,11 @@ export class Target {
   /** The nodes of a Redis Cluster. None for a single server. */
   get nodes(): readonly NodeAddress[] {
     return this.#nodes;
+  }
+
+  /** The newest format that all masters restore. */
+  get rdbVersion(): number {
+    return this.#rdbVersion;
   }
 
   get hasFieldTtls(): boolean {
@@ -103,11 +109,11 @@ export class Target {
 
   async write(db: number, name: Buffer, sent: SentValue): Promise<string | undefined> {
     // The server would close the connection.
-    if (sent.value.length > this.#valueBytesMax) {
-      throw new Refused(`it has ${sent.value.length} bytes, and the target accepts at most ${this.#valueBytesMax}`);
+    if (sent.payload.length > this.#valueBytesMax) {
+      throw new Refused(`it has ${sent.payload.length} bytes, and the target accepts at most ${this.#valueBytesMax}`);
     }
     for (const command of writingCommands(name, sent, this.#hasFieldTtls)) await this.#ask(db, name, command);
-    return this.#hasFieldTtls || firstFieldExpiryMs(sent) === undefined ? undefined : FIELD_TTLS_LOST;
+    return lossText(sent.losses.filter((loss) => loss !== 'field-ttls' || !this.#hasFieldTtls));
   }
 
   async remove(db: number, name: Buffer): Promise<void> {
@@ -140,10 +146,10 @@ export class Target {
       assertMaster(nameOf(address), String(accepted(await master.ask('INFO', 'replication'))));
       await this.#killEarlierConnections(master);
       await this.#readSizeLimits(master);
-      const [found] = accepted(await master.ask('COMMAND', 'INFO', 'hpexpireat')) as readonly NodeReply[];
-      return Array.isArray(found);
+      return featuresOf(master);
     });
-    this.#hasFieldTtls = known.every(Boolean);
+    this.#hasFieldTtls = known.every(({ hasFieldTtls }) => hasFieldTtls);
+    this.#rdbVersion = Math.min(...known.map(({ rdbVersion }) => rdbVersion));
   }
 
   /** A write that was delayed on a lost connection could otherwise overwrite a newer one. Hosted servers may refuse these commands. */
@@ -193,6 +199,16 @@ export class Target {
     const [before, now] = [this.#masters, this.#slots.masters].map((masters) => masters.map(nameOf).sort().join());
     if (before !== now) throw new Error('the masters of the target have changed');
   }
+}
+
+/** By commands, not by version: Valkey and Cartwheel report the version of some Redis. */
+async function featuresOf(master: NodeClient): Promise<{ hasFieldTtls: boolean; rdbVersion: number }> {
+  const commands = accepted(await master.ask('COMMAND', 'INFO', 'hpexpireat', 'xnack')) as readonly NodeReply[];
+  const [hasFieldTtls = false, isRedis88] = commands.map(Array.isArray);
+  // Valkey has its own formats after that of Redis 7.2.
+  const isValkey = /^valkey_version:/m.test(String(accepted(await master.ask('INFO', 'server'))));
+  if (isValkey || !hasFieldTtls) return { hasFieldTtls, rdbVersion: RDB_VERSION.redis70 };
+  return { hasFieldTtls, rdbVersion: isRedis88 ? RDB_VERSION.redis88 : RDB_VERSION.redis74 };
 }
 
 /** Throws `Impossible` if no key can be written, `Refused` if this one can't, and another error if reconnecting may help. */

@@ -116,6 +116,7 @@ function replicationFields(server: Server): InfoField[] {
     ['repl_backlog_size', 0],
     ['repl_backlog_first_byte_offset', 0],
     ['repl_backlog_histlen', 0],
+    ['last_dump_inexact_keys', server.lastDumpInexactKeys],
   ];
 }
 

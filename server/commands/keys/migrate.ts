@@ -5,7 +5,7 @@ import type { Address } from '../../../cluster/ring/address.js';
 import { siblingCount } from '../../../cluster/version/encoded.js';
 import type { KeySpec } from '../../catalogue/described-command.js';
 import { InFlight } from '../../dump-files/in-flight.js';
-import { expiryCommands, type SentValue } from '../../leave/read-value.js';
+import { type ExpiringFields, expiryCommands } from '../../leave/read-value.js';
 import type { Server } from '../../server.js';
 import { refusesKeys } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
@@ -140,7 +140,12 @@ async function sendAll(
   return sent;
 }
 
-type ReadKey = Pick<SentValue, 'value' | 'expiryMs' | 'expiringFields'>;
+interface ReadKey {
+  readonly value: Buffer;
+  /** Absolute, ms; 0: never. */
+  readonly expiryMs: number;
+  readonly expiringFields: ExpiringFields;
+}
 
 function markOf(server: Server, session: Keys, address: Address): Promise<KeyMark> {
   return new Promise((resolve, reject) => {

@@ -1,4 +1,5 @@
 /** `cartwheel follow --to` from one node: what the data and the target can do to the copy. */
+import { randomBytes } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
 import type { Redis } from 'ioredis';
 import { freePorts } from '../../../scripts/processes/ports.js';
@@ -80,22 +81,24 @@ test.serial('--replace refuses a target that is the cluster itself', async (t) =
 test.serial('keys that the target refuses or keeps in part are listed, and the exit code is 1', async (t) => {
   const acl = ['--user', 'default', 'on', 'nopass', '~[^s]*', '+@all'];
   const { redis, ours, theirs } = await setUp(t, '--databases', '2', '--proto-max-bulk-len', '1mb', ...acl);
-  await ours.mset('fine', 1, 'secret', 1, 'big', Buffer.alloc(2 ** 20 + 1));
+  await ours.mset('fine', 1, 'secret', 1, 'big', randomBytes(2 ** 20 + 1));
   await ours.call('ARSET', 'array', 0, 'x');
   await ours.call('HSETEX', 'hash', 'PX', HOUR_MS, 'FIELDS', 1, 'field', 'value');
   await connect(t, port, 5).set('far', 1);
+  await ours.call('XADD', 'events', 'IDMP', 'producer', 'message', '*', 'field', 'value');
   for (const item of ['milk', 'eggs']) await ours.set('cart:1', item);
   const follow = new FollowTo(t, port, redis.port);
-  await follow.says(/^following: .*keys that differ: 6/m);
+  await follow.says(/^following: .*keys that differ: 7/m);
   await ours.set('fine', 2);
   t.is(await follow.stop(), 1);
   t.notRegex(follow.errorOutput + follow.output, /nothing behind|has all/);
-  t.regex(follow.output, /^the copy is not exact; keys that differ: 6;/);
+  t.regex(follow.output, /^the copy is not exact; keys that differ: 7;/);
   for (const line of [
     /db 0 "secret": .*NOPERM/,
     /db 0 "big": .*at most 1048576/,
-    /db 0 "array": /,
+    /db 0 "array": it is an array/,
     /db 0 "hash": its fields have TTLs/,
+    /db 0 "events": it has idempotency state/,
     /db 5 "far": .*out of range/,
     /db 0 "cart:1": it has several siblings/,
   ]) {

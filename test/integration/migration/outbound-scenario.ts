@@ -3,7 +3,7 @@ import type { ExecutionContext } from 'ava';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { Prng } from '../../simulation/prng.js';
 import { FaultyProxy } from './faulty-proxy.js';
-import { connect, eventually, InProcessCopy, library, verify } from './follow-to-run.js';
+import { connect, eventually, InProcessCopy, library, untilVerified, verify } from './follow-to-run.js';
 import { RandomWriter } from './random-writer.js';
 
 export interface Scenario {
@@ -19,6 +19,8 @@ export interface Scenario {
 /** Steps of the writer after each fault. */
 const STEPS = 60;
 const SHORT_TTL_MS = [20, 300] as const;
+/** Two empty servers would be equal too. */
+const MANY_KEYS = /keys=\d\d/;
 
 type Fault = () => Promise<unknown>;
 
@@ -36,7 +38,9 @@ export async function followToScenario(t: ExecutionContext, scenario: Scenario):
   const faults = [...proxyFaults(source, writer), ...proxyFaults(target, writer), () => redis.restart(), rerun];
   await inflict(t, scenario, writer, faults, () => copy.says(/^following/));
   t.deepEqual(await copy.stop(), []);
-  await assertSame(t, redis, scenario);
+  const { code, output, errorOutput } = await verify(redis.port, scenario.port);
+  t.is(code, 0, output + errorOutput);
+  t.regex(await connect(t, redis.port).info('keyspace'), MANY_KEYS);
 }
 
 export async function replicaScenario(t: ExecutionContext, scenario: Scenario): Promise<void> {
@@ -51,7 +55,8 @@ export async function replicaScenario(t: ExecutionContext, scenario: Scenario): 
   await ours.set('last', scenario.seed);
   await eventually('the replica has the last write', () => replica.get('last'), `${scenario.seed}`);
   await eventually('the replica acknowledges', isOnline, true);
-  await assertSame(t, redis, scenario);
+  await untilVerified(redis.port, scenario.port);
+  t.regex(await replica.info('keyspace'), MANY_KEYS);
 }
 
 async function setUp(
@@ -112,10 +117,4 @@ async function inflict(
   // The last writes must arrive by notification, not by a full pass.
   await recovered();
   await writer.write(STEPS);
-}
-
-async function assertSame(t: ExecutionContext, redis: RedisProcess, { port }: Scenario): Promise<void> {
-  const { code, output, errorOutput } = await verify(redis.port, port);
-  t.is(code, 0, output + errorOutput);
-  t.regex(await connect(t, redis.port).info('keyspace'), /keys=\d\d/);
 }

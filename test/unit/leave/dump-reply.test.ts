@@ -118,14 +118,12 @@ test.serial('a replica gets changes only after it has acknowledged the file', as
   for (let at = 0; at < 20; at++) t.regex(await other.ask('INFO replication'), /slave0:.*state=send_bulk/);
   t.true(received.endsWith(mark));
   replica.socket.write('REPLCONF ACK 0\r\nnonsense\r\n');
-  await heard(/SET\r\n\$5\r\nearly/);
+  await heard(/RESTORE\r\n\$5\r\nearly/);
   await other.ask('DEL early');
   t.regex(await other.ask('CLIENT LIST'), / flags=S .* cmd=sync /);
   await other.ask('SELECT 5');
   await other.ask('SET of-a-new-database 1 PXAT 4102444800000');
-  await heard(
-    /SELECT\r\n\$1\r\n5\r\n.*SET\r\n.*of-a-new-database\r\n\$1\r\n1\r\n\$4\r\nPXAT\r\n\$13\r\n4102444800000\r\n/s,
-  );
+  await heard(/SELECT\r\n\$1\r\n5\r\n.*RESTORE\r\n.*of-a-new-database\r\n\$13\r\n4102444800000\r\n/s);
   await other.ask('DEL of-a-new-database');
   await heard(/DEL\r\n\$17\r\nof-a-new-database\r\n/);
   t.notRegex(received, /-ERR|NaN/);
