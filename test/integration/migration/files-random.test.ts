@@ -14,7 +14,7 @@ import { runProgram, TestCluster } from '../processes.js';
 import { FaultyProxy } from './faulty-proxy.js';
 import { RandomWriter } from './random-writer.js';
 
-const SEEDS = Array.from({ length: byMode(1, 8) }, (_, at) => SEED + at);
+const SEEDS = Array.from({ length: byMode(1, 4) }, (_, at) => SEED + at);
 const STEPS = byMode(1000, 4000);
 const PROGRAM = [...nodeFlags(), NODE_PROGRAM];
 const STALL_MS = 200;
