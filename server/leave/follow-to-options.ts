@@ -19,7 +19,7 @@ export interface FollowToOptions {
 
 export const FOLLOW_TO_USAGE = `Usage: cartwheel follow --to redis://[USER:PASSWORD@]HOST:PORT [--replace | --merge] [--port P] [--host H] [--user U] [--pass W] [--tls …]
 Copies a running cluster to a running Redis (from 7.0 on) or Valkey, and then what changes, until you press Ctrl-C. Of a Redis Cluster name any
-node. Nobody else should write there meanwhile.
+node. No other client may write there meanwhile.
   --replace  deletes all that the target has first
   --merge    keeps those of its keys that this cluster does not have
 ${REMOTE_TARGET.usage}The cluster:

@@ -6,7 +6,7 @@ import type { ClientConnection } from '../net/connection.js';
 import { ReplySlot } from '../net/reply-line.js';
 import type { Server } from '../server.js';
 
-/** After so long other clients have their turn. */
+/** It yields to other clients after this time. */
 const STRETCH_US = 1_000;
 
 export class InnerClient {
@@ -31,7 +31,7 @@ export class InnerClient {
     return new Promise((resolve) => this.#run(args, (reply) => resolve(parsed(reply))));
   }
 
-  /** Goes on in a later turn if this one has done enough. */
+  /** Waits for a later tick if the time slice is used up. */
   async giveWay(): Promise<void> {
     const { clock } = this.#server;
     if (this.#nextTurn === undefined && clock.monotonicUs() - this.#stretchUs > STRETCH_US) {

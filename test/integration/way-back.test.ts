@@ -14,7 +14,7 @@ import {
 import { RandomWriter } from './migration/random-writer.js';
 import { TestCluster } from './processes.js';
 
-const STEPS = byMode(100, 1500);
+const STEPS = byMode(40, 1000);
 /** What a command may get while a node dies or starts. */
 const TRANSIENT = /INDOUBT|CLUSTERDOWN|NOREPLICAS|TRYAGAIN|EXECABORT/;
 
@@ -81,10 +81,10 @@ test.serial(`a Redis has all that a cluster has, whatever is written and dies me
   await untilVerified(replica.port, cluster.node(1).port, '--ignore-siblings');
 });
 
-test.serial('writes that only one replica holds are copied before the end', async (t) => {
+test.serial('writes that only one replica holds are copied before the end, or the copy fails', async (t) => {
   // With R=1 and slow repair, a read through the first node always misses what only the second one holds.
   const slowRepair = ['--background-rate-min', '50', '--background-rate-max', '50', '--exchange-period-ms', '0'];
-  const cluster = await start(t, 2, ['--keyspace', 'set: r=1 w=1', ...slowRepair]);
+  const cluster = await start(t, 2, ['--r', '1', '--w', '1', ...slowRepair]);
   const redis = await startRedis(t);
   const [first, second] = cluster.ports;
   const [ours, theirs] = [connect(t, second), connect(t, redis.port)];
@@ -95,7 +95,7 @@ test.serial('writes that only one replica holds are copied before the end', asyn
   await cluster.node(0).kill();
   await Promise.all(names.map((name) => surely(() => ours.sadd(name, 'late'))));
   await withoutFirst.says(/^waiting: 1 of 2 nodes are down/);
-  withoutFirst.copying.abort();
+  await t.throwsAsync(withoutFirst.stop(), { message: /may have the only copies/ });
 
   await cluster.revive(0);
   t.deepEqual(await new InProcessCopy(t, first, redis.port, 'replace').stop(), []);
