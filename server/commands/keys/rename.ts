@@ -15,7 +15,7 @@ import { refusesKey } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
 import { SYNTAX_ERROR } from '../errors.js';
-import { keepsSiblings } from '../shown-sibling.js';
+import { keepsSiblings, readable, shownAt, shownExpiryMs } from '../shown-sibling.js';
 import { getStep, inOneStep, modifyStep, putStep, type Steps } from '../steps.js';
 import { copyCollection, putCollection } from './put-collection.js';
 
@@ -50,9 +50,13 @@ function* transferred(
   isLast: boolean,
 ): Steps<Outcome | Failure> {
   const isSame = source.db === target.db && source.key === target.key;
+  // An open collection does not see an expiry that an earlier command of the same transaction has changed.
+  const expiryMs = isLast ? undefined : yield* currentExpiryMs(server, within, source);
+  if (typeof expiryMs === 'object') return expiryMs;
   const large = isSame ? undefined : within.openKey(source, false);
   if (large !== undefined && !large.isMissing) {
-    const copied = yield* copyCollection(within, target, large, replaces, () => isLast && within.runsAlone());
+    const collection = { type: large.type, expiryMs: expiryMs ?? large.expiryMs, each: () => large.each() };
+    const copied = yield* copyCollection(within, target, collection, replaces, () => isLast && within.runsAlone());
     if (copied !== undefined) {
       if (typeof copied === 'object') return copied;
       if (!copied) return 'not free';
@@ -78,6 +82,15 @@ function* transferred(
   if (written !== 'done' || keepsSource) return written;
   const deleted = yield* modifyStep(within, source, { kind: 'delete', context: clock });
   return deleted.failure ?? 'done';
+}
+
+/** Absolute, ms; 0: never. Undefined: there is no such key. */
+function* currentExpiryMs(server: Server, within: Keys, address: Address): Steps<number | undefined | Failure> {
+  const { failure, object } = yield* getStep(within, address);
+  if (failure !== undefined) return failure;
+  const read = readable(server, object);
+  const at = shownAt(server, address, read);
+  return read === undefined || at < 0 ? undefined : shownExpiryMs(read, at);
 }
 
 function* writeCollection(

@@ -1,0 +1,22 @@
+import test from 'ava';
+import { Redis } from 'ioredis';
+import { LiveServer } from '../live-server.js';
+
+const LATER_MS = 4_000_000_000_000;
+const MEMBERS = Array.from({ length: 600 }, (_, index) => `member ${index}`);
+
+test('COPY and RENAME of a large collection keep an expiry that the same transaction has changed', async (t) => {
+  const node = await LiveServer.start();
+  const client = new Redis(node.port, '127.0.0.1');
+  t.teardown(async () => {
+    client.disconnect();
+    await node.stop();
+  });
+  await client.sadd('large', MEMBERS);
+  await client.multi().pexpireat('large', LATER_MS).copy('large', 'copy').exec();
+  t.is(await client.pexpiretime('copy'), LATER_MS);
+  await client.multi().persist('large').rename('large', 'renamed').exec();
+  t.deepEqual([await client.pexpiretime('renamed'), await client.scard('renamed')], [-1, MEMBERS.length]);
+  await client.multi().pexpireat('renamed', 1).copy('renamed', 'expired').exec();
+  t.is(await client.exists('expired'), 0);
+});
