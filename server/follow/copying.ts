@@ -14,7 +14,7 @@ import { OwnKeys, UNKNOWN_OWN_KEYS } from './own-keys.js';
 import { RefusedKeys } from './refused-keys.js';
 import { SourceFollower } from './source-follower.js';
 import type { SourceNodes } from './source-nodes.js';
-import { Target } from './target.js';
+import { type ConnectionUse, Target } from './target.js';
 import { eraseCopy, listContents } from './target-contents.js';
 
 /** How often the source is asked for its offset and its slots. */
@@ -63,7 +63,7 @@ export class Copying {
   constructor(parts: CopyingParts) {
     this.#parts = parts;
     const { keyspaces, note } = parts.state;
-    this.target = new Target(() => this.#open(), keyspaces, new RefusedKeys(note?.refused));
+    this.target = new Target((use) => this.#open(use), keyspaces, new RefusedKeys(note?.refused));
   }
 
   get isFinishing(): boolean {
@@ -187,9 +187,9 @@ export class Copying {
     }
   }
 
-  async #open(): Promise<NodeClient> {
+  async #open(use: ConnectionUse): Promise<NodeClient> {
     const client = await this.#parts.open();
-    const reply = await client.ask('DYNAMO', 'FOLLOW', 'AS', this.#parts.id);
+    const reply = await client.ask('DYNAMO', 'FOLLOW', 'AS', this.#parts.id, use);
     if (!(reply instanceof Error)) return client;
     client.close();
     throw new TakenOver(reply.message);

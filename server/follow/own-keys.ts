@@ -18,7 +18,7 @@ const TOKEN_BYTES = 10;
 const KEYS_MAX = 2 ** 24 - 1;
 
 export const UNKNOWN_OWN_KEYS =
-  "the merge can't resume, because copied keys can't be told apart from the cluster's own. Run REPLICAOF NO ONE and start again: " +
+  "the merge can't resume, because the list of the cluster's own keys is missing. Run REPLICAOF NO ONE and start again: " +
   'a new merge keeps every key that is here now, including those that the source has deleted meanwhile';
 
 export class OwnKeys {

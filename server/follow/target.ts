@@ -12,6 +12,9 @@ import { FUNCTIONS, type PlacedKey } from './touched-keys.js';
 
 const PAUSE_MS = 500;
 
+/** Each use has one connection. */
+export type ConnectionUse = 'commands' | 'values';
+
 export class Target {
   readonly expiry: ExpiryGuard = new ExpiryGuard();
   readonly refused: RefusedKeys;
@@ -19,7 +22,7 @@ export class Target {
   own: OwnKeys | undefined;
   /** Why no node can be reached. Undefined: the last attempt succeeded. */
   fault: string | undefined;
-  readonly #open: () => Promise<NodeClient>;
+  readonly #open: (use: ConnectionUse) => Promise<NodeClient>;
   readonly #keyspaces: readonly KeyspaceRule[];
   #client: NodeClient | undefined;
   #opening: Promise<NodeClient> | undefined;
@@ -30,7 +33,7 @@ export class Target {
 
   /** `open` rejects if no node can be reached now. `keyspaces` has the longest prefix first. */
   constructor(
-    open: () => Promise<NodeClient>,
+    open: (use: ConnectionUse) => Promise<NodeClient>,
     keyspaces: readonly KeyspaceRule[] = [],
     refused: RefusedKeys = new RefusedKeys(),
   ) {
@@ -52,7 +55,7 @@ export class Target {
   async client(): Promise<NodeClient> {
     if (this.#client?.isOpen) return this.#client;
     // Several masters may ask at once.
-    this.#opening ??= this.#connect().finally(() => {
+    this.#opening ??= this.#connect('commands').finally(() => {
       this.#opening = undefined;
     });
     this.#client = await this.#opening;
@@ -86,7 +89,7 @@ export class Target {
   /** Writes whole values, which replace existing ones. Returns a new import after a lost connection. Only for work inside `alone`. */
   async keys(): Promise<KeyImport> {
     if (!this.#importing?.client.isOpen) {
-      const client = await this.#connect();
+      const client = await this.#connect('values');
       const keys = new KeyImport(client, true);
       keys.onRefused = (entry, reason) => this.refused.add(entry.kind === 'library' ? FUNCTIONS : entry, reason);
       this.#importing = { client, keys };
@@ -101,11 +104,11 @@ export class Target {
     this.#importing?.client.close();
   }
 
-  async #connect(): Promise<NodeClient> {
+  async #connect(use: ConnectionUse): Promise<NodeClient> {
     for (;;) {
       if (this.#isClosed) throw new Unfollowable('the copy has ended');
       try {
-        const client = await this.#open();
+        const client = await this.#open(use);
         this.fault = undefined;
         return client;
       } catch (error) {

@@ -52,6 +52,8 @@ export class ClientState {
   isMonitor = false;
   /** Set by `DYNAMO FOLLOW AS`: it may write what the cluster copies from elsewhere. */
   follows: string | undefined = undefined;
+  /** What the copying process uses the connection for. It has one connection per use. */
+  followsFor: string | undefined = undefined;
   /** Undefined: there are none. */
   subscriptions: Subscriptions | undefined = undefined;
   /** Set by `CLIENT TRACKING`. Undefined: it hears of no changes. */

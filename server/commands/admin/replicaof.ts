@@ -117,7 +117,7 @@ function role({ server, slot }: Call): void {
 }
 
 /**
- * `DYNAMO FOLLOW`: what the cluster follows, and the last note. `BEGIN host port [MERGE | REPLACE]`: answers an id. `AS id`: this connection
+ * `DYNAMO FOLLOW`: what the cluster follows, and the last note. `BEGIN host port [MERGE | REPLACE]`: answers an id. `AS id [use]`: this connection
  * copies. `NOTE id text`: how far that is.
  */
 function follow(call: Call) {
@@ -136,6 +136,8 @@ function follow(call: Call) {
     refuse(server, slot, TAKEN_OVER);
   } else if (word === 'AS') {
     connection.follows = following.id;
+    connection.followsFor = args[4]?.toString();
+    closeReplaced(call);
     slot.out.ok();
     slot.complete();
   } else {
@@ -144,6 +146,14 @@ function follow(call: Call) {
     // The copying process may run on a machine with another clock.
     const atMs = note.atMs === 0 ? 0 : server.clock.nowMs();
     answerOnceTold(call, following.tell({ ...note, atMs }), () => slot.out.ok());
+  }
+}
+
+/** Requests that are still queued on a connection that the copying process has lost must not run after those of its new one. */
+function closeReplaced({ server, connection }: Call): void {
+  if (connection.followsFor === undefined) return;
+  for (const other of [...server.clients]) {
+    if (other !== connection && other.followsFor === connection.followsFor) other.close('the copy has reconnected');
   }
 }
 

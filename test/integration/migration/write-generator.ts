@@ -112,7 +112,11 @@ export class WriteGenerator {
       () => [addKnown(), addKnown(), create, read, ['XACK', key, group, known()]],
       () => [addKnown(), addKnown(), read, ['XDEL', key, known()]],
       () => [this.#below(4) === 0 ? add('MAXLEN', 20) : ['XTRIM', key, 'MAXLEN', 5]],
-      () => [['XAUTOCLAIM', key, group, consumer, 0, 0, 'COUNT', 2]],
+      // Redis does not replicate a consumer that XAUTOCLAIM creates without claiming anything.
+      () => [
+        ['XGROUP', 'CREATECONSUMER', key, group, consumer],
+        ['XAUTOCLAIM', key, group, consumer, 0, 0, 'COUNT', 2],
+      ],
       () => [['XGROUP', this.#pick(['CREATECONSUMER', 'DELCONSUMER']), key, group, consumer]],
       () => [this.#below(4) === 0 ? ['XGROUP', 'DESTROY', key, group] : read],
     ];

@@ -87,3 +87,16 @@ async function sourceWhich(t: ExecutionContext, reply: string | undefined, heard
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return (server.address() as AddressInfo).port;
 }
+
+test.serial('a new connection of the copy closes the one that it replaces, and no other', async (t) => {
+  const node = await LiveServer.start();
+  t.teardown(() => node.stop());
+  const [lost, other, replacing] = await Promise.all([node.connect(), node.connect(), node.connect()]);
+  await lost.ask(`DYNAMO FOLLOW BEGIN 127.0.0.1 ${await sourceWhich(t, undefined)}`);
+  const { id } = node.server.following;
+  await lost.ask(`DYNAMO FOLLOW AS ${id} commands`);
+  await other.ask(`DYNAMO FOLLOW AS ${id} values`);
+  await replacing.ask(`DYNAMO FOLLOW AS ${id} commands`);
+  t.is([...node.server.clients].filter(({ isClosed }) => !isClosed).length, 2);
+  t.deepEqual([await other.ask('SET a 1'), await replacing.ask('SET b 1')], ['+OK\r\n', '+OK\r\n']);
+});
