@@ -271,7 +271,7 @@ const DOCUMENTED = ['since', 'group', 'doc_flags', 'deprecated_since', 'replaced
 /** The parts of a command's documentation that must equal Redis's. */
 export function documented(answer: string): unknown {
   const [args, ...texts] = valuesOf(documentation(answer), ['arguments', ...DOCUMENTED]);
-  const own = (argument: unknown): boolean => /CONTEXT|MERGE/.test(JSON.stringify(argument));
+  const own = (argument: unknown): boolean => /CONTEXT|MERGE|SIBLING|rdb-version/.test(JSON.stringify(argument));
   return [...texts, typeof args === 'string' ? args : args?.filter((argument) => !own(argument))];
 }
 
