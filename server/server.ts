@@ -96,10 +96,13 @@ export class Server {
     this.settings = parts.settings;
     this.config = parts.settings.config;
     this.node = parts.node;
-    evictBy(this.node, this.config);
+    this.following = new Following(parts.node.following, parts.clients);
+    const applyEviction = (): void => evictBy(this.node, this.config, this.following.id !== undefined);
+    applyEviction();
+    this.following.onChange(applyEviction);
     parts.settings.onChange((config) => {
       this.config = config;
-      evictBy(this.node, config);
+      applyEviction();
     });
     this.latency = parts.latency;
     this.clients = parts.clients;
@@ -115,7 +118,6 @@ export class Server {
     this.startedMs = parts.clock.nowMs();
     if (this.config.clusterUsers) parts.access.share(parts.node);
     this.pause = new ClientPause(parts.clock, parts.timers);
-    this.following = new Following(parts.node.following, parts.clients);
     this.waitingWrites = new WaitingWrites(parts, parts.node.writes, () => this.config.requestTimeoutMs);
     this.memory = new MemoryMeter(parts.node, parts.clients);
     this.disk = new DiskMeter(this.config.dir, parts.timers);

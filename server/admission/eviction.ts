@@ -6,9 +6,14 @@ export function evictionPolicy({ maxmemory, maxmemoryPolicy }: Config): Config['
   return maxmemory === 0 ? 'noeviction' : maxmemoryPolicy;
 }
 
-/** Has a running node evict as the options say now. With a policy for it, uses are counted even if there is no limit: for `OBJECT FREQ`. */
-export function evictBy({ evictor, replica }: ClusterNode, config: Config): void {
-  evictor.policy = evictionPolicy(config);
+/**
+ * Applies the eviction options to a running node. An LFU policy counts uses even without a limit, for `OBJECT FREQ`.
+ *
+ * Like a Redis replica, a cluster that follows another server evicts nothing: a later `INCR` or `APPEND` from the source would
+ * recreate an evicted key with a wrong value. What does not fit in memory stays on disk until the copy ends.
+ */
+export function evictBy({ evictor, replica }: ClusterNode, config: Config, isFollowing: boolean): void {
+  evictor.policy = isFollowing ? 'noeviction' : evictionPolicy(config);
   replica.space.goesByFrequency = countsUses(config);
 }
 

@@ -65,7 +65,7 @@ export class Following {
   note: FollowNote | undefined;
   readonly #texts: SharedTexts;
   readonly #clients: Iterable<{ readonly block: Block | undefined }>;
-  #changed: () => void = () => undefined;
+  readonly #listeners: (() => void)[] = [];
 
   constructor(texts: SharedTexts, clients: Iterable<{ readonly block: Block | undefined }>) {
     this.#texts = texts;
@@ -76,7 +76,7 @@ export class Following {
 
   /** Calls `changed` when the cluster follows another server, or nobody any more, and when another one copies. */
   onChange(changed: () => void): void {
-    this.#changed = changed;
+    this.#listeners.push(changed);
   }
 
   /** From now on clients only read. The offsets stay if source and mode are the same, and a merge keeps its list of own keys. */
@@ -120,7 +120,7 @@ export class Following {
     const wasFree = this.id === undefined;
     this.id = this.source?.id;
     if (wasFree) this.#endWaits();
-    this.#changed();
+    for (const listener of this.#listeners) listener();
   }
 
   /** Who waits for an element must not take one that is copied. */

@@ -8,6 +8,7 @@ import { waitUntil } from '../../../scripts/processes/wait.js';
 import { READY_MS, TestCluster, temporaryFolder } from '../processes.js';
 import {
   assertVerified,
+  connect,
   connectEmptied,
   FollowRun,
   startProxy,
@@ -171,3 +172,24 @@ function loadLibrary(client: Redis, name: string): Promise<unknown> {
 async function librariesOf(client: Redis): Promise<string[]> {
   return ((await client.call('FUNCTION', 'LIST')) as string[][]).map(([, name]) => name).sort();
 }
+
+test.serial('a cache evicts nothing while it follows, and returns to its limit afterwards', async (t) => {
+  const cache = await TestCluster.start({
+    nodeCount: 1,
+    args: ['--maxmemory', '8mb', '--maxmemory-policy', 'allkeys-lru'],
+  });
+  t.teardown(() => cache.close());
+  const [cachePort] = cache.ports;
+  const { client: theirs, url } = await startSource(t);
+  const run = new FollowRun(t, url, cachePort);
+  await run.until(/nothing behind/);
+  const keys = Array.from({ length: 250 }, (_, index) => `key:${index}`);
+  for (const key of keys) await theirs.set(key, 'x'.repeat(50_000));
+  // After an eviction, these would create keys that have only the suffix.
+  for (const key of keys) await theirs.append(key, 'suffix');
+  const ours = connect(t, cachePort);
+  await untilCaughtUp(ours, theirs);
+  await assertVerified(t, url, cachePort);
+  t.is(await run.end(), 0, run.output);
+  await waitUntil('the cache evicts', READY_MS, async () => (await ours.dbsize()) < keys.length || 'not yet');
+});
