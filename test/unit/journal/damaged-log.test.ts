@@ -10,6 +10,7 @@ import { openFolderStore } from '../../../cluster/storage/node-folder-store.js';
 import { objectOf } from '../replica/opened-replica.js';
 import { StoredReplica } from '../replica/stored-replica.js';
 import { ManualWorld } from '../storage/manual-world.js';
+import { snapshotFolder } from '../storage/snapshot-folder.js';
 
 const PAGE_BYTES = 4096;
 const STEP_BYTES = 1500;
@@ -45,7 +46,7 @@ test.before(async () => {
   const [first, second] = [join(folder, 'first'), join(folder, 'second')];
   const killed = await open(first);
   await putAll(killed, KEYS, (i) => Buffer.alloc(SHORT_BYTES, `first ${i}`));
-  cpSync(first, second, { recursive: true });
+  snapshotFolder(first, second);
   await killed.close();
   const replica = await open(second);
   await replica.replica.flush();
@@ -58,7 +59,7 @@ test.before(async () => {
     await putAll(replica, KEYS / 4, (i) => Buffer.alloc(LONG_BYTES, `long ${i}`));
   }
   await putAll(replica, KEYS / 8, (i) => Buffer.alloc(SHORT_BYTES, `last ${i}`));
-  cpSync(second, dir, { recursive: true });
+  snapshotFolder(second, dir);
   await replica.close();
 });
 

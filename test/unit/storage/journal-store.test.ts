@@ -1,14 +1,5 @@
 /** What a store with journal files has in them, and what it gives after a start. */
-import {
-  appendFileSync,
-  cpSync,
-  mkdirSync,
-  readFileSync,
-  rmdirSync,
-  statSync,
-  truncateSync,
-  writeFileSync,
-} from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, rmdirSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import fc from 'fast-check';
@@ -18,8 +9,10 @@ import { journalRowNumber, STORAGE_KIND } from '../../../cluster/storage/layout.
 import { openFolderStore } from '../../../cluster/storage/node-folder-store.js';
 import { type InnerSync, withJournalFiles } from '../../../cluster/storage/node-journal-store.js';
 import { openRocksStore } from '../../../cluster/storage/rocks-store.js';
+import { byMode } from '../../run-mode.js';
 import { deletion, filesOf, folderOf, journalOf, numbersOf, open, row } from './journaled-folder.js';
 import { KeptLog } from './manual-world.js';
+import { snapshotFolder } from './snapshot-folder.js';
 import { keepsTheContract, read, write } from './store-contract.js';
 
 test('a store with journal files keeps the contract of stores', async (t) => {
@@ -93,7 +86,7 @@ test('whatever is written, deleted and started anew, the journal has the rows th
     t.deepEqual(await numbersOf(last), left);
     await last.close();
   });
-  await fc.assert(property, { numRuns: 25 });
+  await fc.assert(property, { numRuns: byMode(6, 25) });
 });
 
 test('a file that ends within a row, or is damaged, gives the rows before that and tells of it', async (t) => {
@@ -170,7 +163,7 @@ test('a start after a kill in the middle of forgetting rows does not take that f
   await write(store, [row(1)]);
   const forgotten = write(store, [deletion(1)]);
   for (let number = 2; number < 10; number++) await write(store, [row(number)], true);
-  cpSync(dir, `${dir} killed`, { recursive: true });
+  snapshotFolder(dir, `${dir} killed`);
   const log = new KeptLog();
   const next = await openFolderStore(`${dir} killed`, new NodeTimers(), log);
   t.deepEqual(log.errors(), []);

@@ -1,9 +1,10 @@
 /** Loss of power on real folders: of each file what was synced is left, and of the rest as much as chance will have. */
-import fs, { copyFileSync, mkdirSync, readdirSync, readlinkSync, statSync, truncateSync } from 'node:fs';
+import fs, { readdirSync, readlinkSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { RocksStore } from '../../../cluster/storage/rocks-store.js';
+import { snapshotFolder } from './snapshot-folder.js';
 
 /** Takes note of all that this process syncs; RocksDB does not say what it syncs by itself. */
 export class SyncedFiles {
@@ -52,28 +53,25 @@ export class SyncedFiles {
 
   /** Copies the folder of a store as a kill of the process, or a loss of power, may leave it. `chance` gives numbers from 0 up to 1. */
   copy(from: string, to: string, lost: 'process' | 'power', chance: () => number): void {
-    mkdirSync(to);
-    for (const name of namesInOrder(from)) {
-      const path = join(from, name);
-      const target = join(to, name);
+    snapshotFolder(from, to);
+    for (const name of readdirSync(to, { recursive: true, encoding: 'utf8' }).sort()) {
       const isAppended = /\.(journal|values)$/.test(name);
+      if (!isAppended && !name.endsWith('.log')) continue;
+      const [path, target] = [join(from, name), join(to, name)];
       const isNameLost = chance() < 0.3 && isAppended && !this.#names.has(path);
       // Below 0 all that is not synced is lost, above 1 nothing.
       const kept = lost === 'process' ? 1 : Math.max(0, Math.min(1, chance() * 2 - 0.5));
-      if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) this.copy(path, target, lost, chance);
-      else if (
-        (lost === 'process' || !isNameLost) &&
-        copyIfThere(path, target) &&
-        (isAppended || name.endsWith('.log'))
-      ) {
-        const { size } = statSync(target);
-        const synced = this.#bytes.get(path) ?? 0;
-        const left = synced + Math.round((size - synced) * kept);
-        truncateSync(target, left);
-        // What a loss of power has left is on the disk.
-        this.#bytes.set(target, lost === 'power' ? left : synced);
-        if (lost === 'power' || this.#names.has(path)) this.#names.add(target);
+      if (lost === 'power' && isNameLost) {
+        rmSync(target);
+        continue;
       }
+      const { size } = statSync(target);
+      const synced = this.#bytes.get(path) ?? 0;
+      const left = synced + Math.round((size - synced) * kept);
+      truncateSync(target, left);
+      // What a loss of power has left is on the disk.
+      this.#bytes.set(target, lost === 'power' ? left : synced);
+      if (lost === 'power' || this.#names.has(path)) this.#names.add(target);
     }
   }
 
@@ -87,29 +85,5 @@ export class SyncedFiles {
     }
     const size = fs.fstatSync(handle).size;
     return () => this.#bytes.set(path, Math.max(size, this.#bytes.get(path) ?? 0));
-  }
-}
-
-/**
- * RocksDB goes on while its folder is copied. It makes a table before it names it in its manifest, and removes a log after that. In this
- * order nothing of it can be missing in the copy.
- */
-function* namesInOrder(dir: string): Generator<string> {
-  const isLog = (name: string): boolean => name.endsWith('.log');
-  const isManifest = (name: string): boolean => name.startsWith('MANIFEST') || name === 'CURRENT';
-  yield* readdirSync(dir).filter(isLog).sort();
-  yield* readdirSync(dir).filter(isManifest).sort();
-  yield* readdirSync(dir)
-    .filter((name) => !isLog(name) && !isManifest(name))
-    .sort();
-}
-
-/** Files that nobody needs may be removed meanwhile. */
-function copyIfThere(from: string, to: string): boolean {
-  try {
-    copyFileSync(from, to);
-    return true;
-  } catch {
-    return false;
   }
 }

@@ -1,5 +1,5 @@
 /** What a store with value files has where, and what it gives. */
-import { cpSync, readdirSync, readFileSync, readlinkSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import type { Store, StoreWrite } from '../../../cluster/ports/store.js';
@@ -8,6 +8,7 @@ import { kindRange, STORAGE_KIND } from '../../../cluster/storage/layout.js';
 import { MemoryStore } from '../../../cluster/storage/memory-store.js';
 import { openRocksStore } from '../../../cluster/storage/rocks-store.js';
 import { ManualTimers } from './manual-world.js';
+import { snapshotFolder } from './snapshot-folder.js';
 import { keepsTheContract, read, write } from './store-contract.js';
 import {
   dataKey,
@@ -146,7 +147,7 @@ test('a batch that a crash has cut off leaves no trace, and those before it are 
   const bytes = readFileSync(path);
   for (const length of [sound.length + 10, sound.length + 100, sound.length + 3_050, bytes.length - 1]) {
     const copy = `${dir} ${length}`;
-    cpSync(dir, copy, { recursive: true });
+    snapshotFolder(dir, copy);
     truncateSync(join(copy, 'values', valueFilesOf(copy).at(-1) ?? ''), length);
     const after = await openValues(copy);
     t.deepEqual([await textOf(after.store, 'a'), await textOf(after.store, 'b')], ['a2', 'b2'], `${length}`);
@@ -154,7 +155,7 @@ test('a batch that a crash has cut off leaves no trace, and those before it are 
     await after.store.close();
   }
   const damaged = `${dir} damaged`;
-  cpSync(dir, damaged, { recursive: true });
+  snapshotFolder(dir, damaged);
   writeFileSync(
     join(damaged, 'values', valueFilesOf(damaged).at(-1) ?? ''),
     bytes.fill(0, sound.length + 100, sound.length + 200),
@@ -173,7 +174,7 @@ test('where a row can not be found any more, those before it count, and the log 
   const { length } = readFileSync(path);
   await write(first.store, [long('b', 'b1')]);
   const copy = `${dir} copy`;
-  cpSync(dir, copy, { recursive: true });
+  snapshotFolder(dir, copy);
   await first.store.close();
   const copied = join(copy, 'values', valueFilesOf(copy)[0] ?? '');
   const bytes = readFileSync(copied);
