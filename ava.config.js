@@ -1,40 +1,21 @@
 import { availableParallelism } from 'node:os';
 
-/** The files that take minutes, the longest first: whichever runs last has nothing beside it. */
-const LONG = [
-  'integration/elastic',
-  'integration/chaos',
-  'commands/cluster',
-  'simulation/simulation',
-  'integration/installed',
-  'integration/libraries/bullmq-elastic',
-  'integration/always-writable',
-  'commands/table',
-  'simulation/mutations',
-  'simulation/flush-mutations',
-  'commands/cluster-in-turn',
-  'integration/flush',
-  'integration/boot',
-  'commands/cluster-pipelines',
-  'fuzz/resp-fuzz',
-  'integration/durability',
-  'simulation/elastic-mutations',
-].map((name) => `dist/test/${name}.test.js`);
+/** Files start in this order: first those of real processes, which wait much of the time, and last the many short ones. */
+const ORDER = ['integration/', 'simulation/', 'commands/', 'fuzz/', 'unit/'].map((folder) => `dist/test/${folder}`);
 
-/** Those of processes next, which mostly wait; then what keeps a processor busy. */
-const FOLDERS = ['integration', 'commands', 'fuzz', 'simulation', 'unit'].map((name) => `dist/test/${name}/`);
-
-function place(path) {
-  const long = LONG.findIndex((name) => path.endsWith(name));
-  return long >= 0 ? long : LONG.length + FOLDERS.findIndex((name) => path.includes(name));
+function rank(path) {
+  const isGroup = path.endsWith('.group.js');
+  return 2 * ORDER.findIndex((folder) => path.includes(folder)) - (isGroup ? 1 : 0);
 }
 
 export default {
-  files: ['dist/test/**/*.test.js'],
+  // `npm test` writes the groups, and names the files to run: see scripts/test-groups.mjs.
+  files: ['dist/test/**/*.{test,group}.js'],
+  require: ['./dist/test/seed-properties.js'],
   workerThreads: false,
-  // Tests of processes wait much of their time: one file more than there are processors keeps those busy.
-  concurrency: availableParallelism() + 1,
-  // Against what hangs, no limit on speed: on a busy machine a single simulation may be silent for minutes.
+  // Tests of processes wait much of the time, so more files than cores are needed to keep the cores busy.
+  concurrency: availableParallelism() + 2,
+  // This ends a run that hangs; it is no limit on speed. On a busy machine one simulation may be silent for minutes.
   timeout: '10m',
-  sortTestFiles: (one, other) => place(one) - place(other) || one.localeCompare(other),
+  sortTestFiles: (one, other) => rank(one) - rank(other) || one.localeCompare(other),
 };

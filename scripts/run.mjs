@@ -1,8 +1,8 @@
 /** `node scripts/run.mjs NAME ARGUMENTS…`: installs and builds what is missing, then runs scripts/NAME.ts. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { ensureRedisTools } from './debian-tools.mjs';
 import { build, ensureInstalled, ROOT, runScript, SetupError } from './setup.mjs';
+import { ensureRedisTools } from './test-tools.mjs';
 
 /** Scripts that run Redis's own programs. */
 const NEED_REDIS_TOOLS = ['bench', 'compare', 'growth', 'import-speed', 'load', 'profile'];

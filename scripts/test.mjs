@@ -1,13 +1,15 @@
 /**
- * `npm test`: installs and builds what is missing, runs the checks, then every test. The last line is always
- * `N passed, N failed`; a check that fails counts as one failure.
+ * `npm test` and `npm run test:long`: installs and builds what is missing, runs the checks, then the tests. Arguments go to ava.
+ * The last line is always `N passed, N failed`; a check that fails counts as one failure.
  */
 import { spawn } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { runChecks } from './checks.mjs';
-import { ensureTestTools } from './debian-tools.mjs';
 import { build, ensureInstalled, ROOT, SetupError } from './setup.mjs';
+import { testEntryPoints } from './test-groups.mjs';
+import { ensureRedis8, ensureTestTools } from './test-tools.mjs';
 
 /** The lines of ava's summary that mean a failure. */
 const FAILURE_LINE =
@@ -16,14 +18,23 @@ const PASSED_LINE = /^\s*(\d+) tests? passed\b/;
 const TEST_PASSED = /^\s{2}[✔√] (?!\[)/;
 /** ava tells the time of a test that took a second or more as `(1h 2m 3.4s)`. */
 const TIME_TAKEN = /\((?:(\d+)h ?)?(?:(\d+)m ?)?(?:([\d.]+)s)?\)$/;
-const SLOW_S = 30;
-const SLOWEST_SHOWN = 25;
+const SLOW_S = 20;
+const SLOWEST_SHOWN = 15;
+const SEED_END = 2 ** 30;
+
+const isLong = process.argv.includes('--long');
+const avaArgs = process.argv.slice(2).filter((arg) => arg !== '--long');
 
 let passed = 0;
 let failed = 0;
 try {
   ensureInstalled();
   ensureTestTools();
+  if (isLong) {
+    process.env.TEST_MODE = 'long';
+    process.env.TEST_SEED ??= `${randomInt(SEED_END)}`;
+    process.env.REDIS_8_SERVER = ensureRedis8();
+  }
   try {
     build();
   } catch (error) {
@@ -31,10 +42,12 @@ try {
     if (!(error instanceof SetupError)) throw error;
   }
   const failedChecks = runChecks();
-  const tests = await runTests(process.argv.slice(2));
+  showSeed();
+  const tests = await runTests(avaArgs.length > 0 ? avaArgs : testEntryPoints(isLong));
   // Behind the tests, with ava's summary of those that failed: what stands before them is long out of sight.
   for (const name of failedChecks) console.error(`✘ The check of ${name} failed, see above the tests.`);
   showSlowest(tests.slow);
+  showSeed();
   passed = tests.passed;
   failed = failedChecks.length + tests.failed;
 } catch (error) {
@@ -43,6 +56,12 @@ try {
 }
 console.log(`${passed} passed, ${failed} failed`);
 process.exitCode = failed === 0 && passed > 0 ? 0 : 1;
+
+function showSeed() {
+  if (!isLong) return;
+  const seed = process.env.TEST_SEED;
+  console.log(`Seed ${seed}. To replay a file: TEST_SEED=${seed} npm run test:long -- dist/test/PATH.test.js`);
+}
 
 /** Runs ava with its own output and counts along. Nothing found to run is a failure. */
 async function runTests(args) {

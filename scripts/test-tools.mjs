@@ -1,0 +1,110 @@
+/** Installs the programs and libraries that tests and benchmarks need but npm does not provide. A tool that cannot be installed is an error. */
+import { spawnSync } from 'node:child_process';
+import { accessSync, constants, existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { ROOT, runHere, SetupError } from './setup.mjs';
+
+const onPath =
+  (...programs) =>
+  () =>
+    programs.every(isOnPath);
+const pythonImports = (module) => () => succeeds('/usr/bin/python3', '-c', `import ${module}`);
+
+/** Debian packages, each with a check that it is installed. */
+const REDIS_PACKAGES = {
+  'redis-tools': onPath('redis-cli', 'redis-benchmark'),
+  'redis-server': onPath('redis-server'),
+  openssl: onPath('openssl'),
+  jq: onPath('jq'),
+};
+
+const TEST_PACKAGES = {
+  ...REDIS_PACKAGES,
+  chromium: onPath('chromium'),
+  prometheus: onPath('prometheus', 'promtool'),
+  'prometheus-redis-exporter': onPath('prometheus-redis-exporter'),
+  strace: onPath('strace'),
+  'python3-redis': pythonImports('redis.cluster'),
+  'python3-celery': pythonImports('celery'),
+  'python3-rq': pythonImports('rq'),
+  'ruby-sidekiq': () => succeeds('/usr/bin/ruby', '-e', 'require "sidekiq"'),
+};
+
+/** The packages that bring a service of the same name. */
+const SERVICES = ['redis-server', 'prometheus', 'prometheus-redis-exporter'];
+
+const REDIS_8_VERSION = '8.8';
+const REDIS_8_PREFIX = join(ROOT, 'node_modules', '.cache', `redis-${REDIS_8_VERSION}`);
+
+export function ensureRedisTools() {
+  ensure(REDIS_PACKAGES);
+}
+
+export function ensureTestTools() {
+  ensure(TEST_PACKAGES);
+}
+
+/** Returns the path of a Redis 8.8 server: the one in `REDIS_8_SERVER`, or else conda-forge's build. */
+export function ensureRedis8() {
+  if (process.env.REDIS_8_SERVER !== undefined) return process.env.REDIS_8_SERVER;
+  const program = join(REDIS_8_PREFIX, 'bin', 'redis-server');
+  if (existsSync(program)) return program;
+  const advice = `Install micromamba, or set REDIS_8_SERVER to the path of a redis-server ${REDIS_8_VERSION}.`;
+  if (!isOnPath('micromamba')) throw new SetupError(`The long tests need Redis ${REDIS_8_VERSION}. ${advice}`);
+  console.log(`Installing Redis ${REDIS_8_VERSION} (micromamba) …`);
+  const args = ['create', '-y', '-q', '-p', REDIS_8_PREFIX, '-c', 'conda-forge', `redis-server=${REDIS_8_VERSION}`];
+  if (runHere('micromamba', args) !== 0) throw new SetupError(`micromamba failed, see above. ${advice}`);
+  return program;
+}
+
+/** Installs missing packages with apt-get, as root or through sudo without a password; otherwise says what to do. */
+function ensure(checks) {
+  const missing = Object.keys(checks).filter((name) => !checks[name]());
+  if (missing.length === 0) return;
+  const asRoot = rootPrefix();
+  if (!isOnPath('apt-get') || asRoot === undefined) {
+    throw new SetupError(
+      `${missing.join(', ')} not found, and they cannot be installed from here. Please install them ` +
+        `(Debian: sudo apt-get install ${missing.join(' ')}) and try again.`,
+    );
+  }
+  console.log(`Installing ${missing.join(', ')} (apt-get) …`);
+  // No package may start its service: RUNLEVEL says so to init scripts, SYSTEMD_OFFLINE to systemd.
+  const env = ['env', 'DEBIAN_FRONTEND=noninteractive', 'RUNLEVEL=1', 'SYSTEMD_OFFLINE=1'];
+  const install = [...asRoot, ...env, 'apt-get', 'install', '-y', '-qq', '--no-install-recommends', ...missing];
+  const steps = [[...asRoot, ...env, 'apt-get', 'update', '-qq'], install];
+  for (const [program, ...args] of steps) {
+    if (runHere(program, args) !== 0) {
+      throw new SetupError(
+        `'${[program, ...args].join(' ')}' failed, see above. Please install ${missing.join(', ')}.`,
+      );
+    }
+  }
+  // Otherwise they would start with the machine.
+  const services = missing.filter((name) => SERVICES.includes(name));
+  if (services.length === 0 || !isOnPath('systemctl')) return;
+  const [program, ...args] = [...asRoot, ...env, 'systemctl', 'disable', ...services];
+  runHere(program, args);
+}
+
+function succeeds(program, ...args) {
+  return spawnSync(program, args, { stdio: 'ignore' }).status === 0;
+}
+
+function isOnPath(program) {
+  return (process.env.PATH ?? '').split(delimiter).some((folder) => {
+    try {
+      accessSync(join(folder, program), constants.X_OK);
+      return true;
+    } catch {
+      return false;
+    }
+  });
+}
+
+/** What to put before a command so that it runs as root; undefined when that is not possible. */
+function rootPrefix() {
+  if (process.getuid?.() === 0) return [];
+  const canSudo = isOnPath('sudo') && succeeds('sudo', '-n', 'true');
+  return canSudo ? ['sudo', '-n'] : undefined;
+}
