@@ -24,7 +24,7 @@ export interface ChaosOptions {
   readonly folder: string;
   readonly ports: readonly NodePorts[];
   readonly seed: number;
-  /** About how long all of it takes: start, faults, healing and the final reading. Healing is given its time, however long. */
+  /** About how long it takes once the nodes have started: faults, healing and the final reading. Healing is given its time, however long. */
   readonly durationMs: number;
   readonly print: (line: string) => void;
 }
@@ -45,10 +45,8 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   const nowMs = () => performance.now() - startedMs;
   const print = (line: string) => options.print(`${(nowMs() / 1000).toFixed(1).padStart(7)} s  ${line}`);
   const { mode, durationMs, folder, ports } = options;
-  const untilMs = durationMs - Math.min(mode.settleMs, durationMs * SETTLE_PART_MAX);
-  print(
-    `${ports.length} nodes; ${mode.name}; until ${seconds(untilMs)}, then healing and reading, until about ${seconds(durationMs)}`,
-  );
+  const faultsMs = durationMs - Math.min(mode.settleMs, durationMs * SETTLE_PART_MAX);
+  print(`${ports.length} nodes; ${mode.name}; for ${seconds(faultsMs)}, then healing and reading`);
   const violations: string[] = [];
   const fleet = new Fleet(folder, nowMs, (text) => violations.push(text), print);
   try {
@@ -58,7 +56,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
       if (node !== undefined) fleet.add(node, own);
     }
     await Promise.all(fleet.targets.map((target) => target.ready(ports.length - 1)));
-    const result = await run(options, fleet, untilMs, nowMs, print);
+    const result = await run(options, fleet, nowMs() + faultsMs, nowMs, print);
     return { ...result, violations: [...violations, ...result.violations] };
   } finally {
     await fleet.close();

@@ -1,6 +1,7 @@
 import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
 import { LATER_NAMES, REDIS_NAMES, redisCommand } from '../../server/catalogue/redis-commands.js';
+import { byMode } from '../run-mode.js';
 import { catalogue } from '../unit/acl/fixtures.js';
 import { ruleLists } from '../unit/acl/rule-lists.js';
 import { LiveServer } from '../unit/commands/live-server.js';
@@ -10,7 +11,7 @@ import { RedisProcess } from './redis-process.js';
 import { treeOf } from './reply-tree.js';
 import { requestOf, wordsOf } from './request.js';
 
-const RUNS = 150;
+const RUNS = byMode(30, 150);
 
 const redis = await RedisProcess.start();
 const live = await LiveServer.start();

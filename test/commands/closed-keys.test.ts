@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { NodeTimers } from '../../cluster/ports/node-timers.js';
 import { type MemoryDisk, MemoryStore } from '../../cluster/storage/memory-store.js';
+import { byMode, SEED } from '../run-mode.js';
 import { readsOf } from '../simulation/element-reads.js';
 import { LiveServer } from '../unit/commands/live-server.js';
 import { RedisProcess } from './redis-process.js';
@@ -11,7 +12,7 @@ import { RedisProcess } from './redis-process.js';
 const COUNT = 1_000;
 /** Few are used, so that commands meet what earlier ones have written. The last ones are not there. */
 const USED = [0, 1, 2, 3, 4, 5, COUNT, COUNT + 1];
-const RUNS = 12;
+const RUNS = byMode(3, 12);
 const TIMEOUT_MS = 300_000;
 const LONG_KEYS = ['hash', 'set', 'zset'];
 const EACH = `local replies = {}
@@ -113,7 +114,7 @@ async function compare(t: ExecutionContext, makes: readonly Make[], mayReadAll: 
   const command = fc.tuple(fc.constantFrom(...makes), used, used).map(([make, a, b]) => make(a, b).split(' '));
   const steps = fc.array(fc.array(command, { minLength: 2, maxLength: 8 }), { minLength: 2, maxLength: 5 });
   let loads = 0;
-  for (const [run, asked] of fc.sample(steps, { seed: 1, numRuns: RUNS }).entries()) {
+  for (const [run, asked] of fc.sample(steps, { seed: SEED, numRuns: RUNS }).entries()) {
     await afterStart(async (ours, reads, { server }) => {
       const said = JSON.stringify(asked);
       t.deepEqual(await answers(ours, asked, run % 2 === 0), await answers(theirs, asked, run % 2 === 0), said);

@@ -1,11 +1,12 @@
 /** If all replicas answer all reads and writes, the replies do not depend on which node is asked. */
 import test from 'ava';
 import { TestCluster } from '../integration/processes.js';
+import { byMode } from '../run-mode.js';
 import { compareOneByOne } from './compare-random.js';
 import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';
 
-const RUNS = 25;
+const RUNS = byMode(5, 25);
 const ALL_ANSWER = ['--n', '3', '--r', '3', '--w', '3', '--login-delay-max-ms', '0', '--request-timeout-ms', '10000'];
 
 const redis = await RedisProcess.start();

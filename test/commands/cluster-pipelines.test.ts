@@ -1,17 +1,18 @@
 /** Commands of one connection to one key take effect in their order, pipelined or not, through any node. */
 import test from 'ava';
 import { TestCluster } from '../integration/processes.js';
+import { byMode } from '../run-mode.js';
 import { comparePipelines } from './compare-random.js';
 import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';
 import { pipelineOf } from './request.js';
 
-const RUNS = 30;
+const RUNS = byMode(4, 30);
 /** A long timeout: these tests do not ask whether a busy machine answers in time. */
 const PATIENT = ['--login-delay-max-ms', '0', '--request-timeout-ms', '10000'];
 
 /** Each is sent many times in one write, because the replicas are in different states. */
-const TIMES = 20;
+const TIMES = byMode(5, 20);
 const STAGED: readonly (readonly string[])[] = [
   // A command that waits for an earlier one keeps its database, even if another is selected after it.
   ['SET c abc', 'GET c', 'BITOP OR d c', 'SELECT 1'],

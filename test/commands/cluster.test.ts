@@ -1,11 +1,12 @@
 import test from 'ava';
 import { TestCluster } from '../integration/processes.js';
+import { byMode } from '../run-mode.js';
 import { compareOneByOne } from './compare-random.js';
 import { compareTable } from './compare-table.js';
 import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';
 
-const RUNS = 30;
+const RUNS = byMode(3, 30);
 /** A long timeout: these tests do not ask whether a busy machine answers in time. */
 const PATIENT = ['--login-delay-max-ms', '0', '--request-timeout-ms', '10000'];
 
@@ -17,7 +18,7 @@ test.after.always(async () => {
   await redis.stop();
 });
 
-compareTable(test, new Comparison(redis.port, cluster.node(0).port), [2]);
+compareTable(test, new Comparison(redis.port, cluster.node(0).port));
 
 cluster.nodes.forEach(({ port }, index) => {
   test.serial(`random commands are answered as by Redis through node ${index} of three`, async (t) => {

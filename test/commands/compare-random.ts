@@ -3,14 +3,13 @@
  * that replays it.
  */
 import fc from 'fast-check';
+import { SEED } from '../run-mode.js';
 import type { Comparison } from './comparison.js';
 import { commandLines, pipelines } from './random-commands.js';
 import { pipelineOf } from './request.js';
 
 /** To replay a failure: what fast-check printed as seed and path. */
 const { COMMANDS_SEED, COMMANDS_PATH } = process.env;
-/** `npm test` always sends the same commands; `npm run compare` looks for others. */
-const USUAL_SEED = 1;
 
 export interface RandomRuns {
   readonly resp: 2 | 3;
@@ -42,7 +41,7 @@ async function check(
     const found = await differences(lines);
     if (found.length > 0) throw new Error(found.join('\n\n'));
   });
-  const [chosenSeed, chosenPath] = [COMMANDS_SEED ?? seed ?? USUAL_SEED, COMMANDS_PATH ?? path];
+  const [chosenSeed, chosenPath] = [COMMANDS_SEED ?? seed ?? SEED, COMMANDS_PATH ?? path];
   const result = await fc.check(property, {
     numRuns: runs,
     ...(chosenSeed !== undefined && { seed: Number(chosenSeed) }),

@@ -1,5 +1,6 @@
 /** Declares the tests that compare all cases of the table, for a server of ours that `start` brings up. */
 import type { TestFn } from 'ava';
+import { IS_LONG_RUN } from '../run-mode.js';
 import { unansweredByRedis } from './allowed-differences.js';
 import type { CaseFamily } from './case.js';
 import { aclFamilies } from './cases/acl.js';
@@ -33,6 +34,7 @@ import { transactionFamilies } from './cases/transactions.js';
 import { typeFamilies } from './cases/types.js';
 import { watchingFamilies } from './cases/watching.js';
 import type { Comparison } from './comparison.js';
+import { sampledCases, THOROUGH_STEPS } from './sampled-cases.js';
 
 export const FAMILIES = [
   ...stringFamilies,
@@ -67,15 +69,25 @@ export const FAMILIES = [
   ...aclFamilies,
 ];
 
-/** `except`: the names of families that are left out. */
+interface TableOptions {
+  /** Also compares in RESP3. */
+  readonly resp3?: boolean;
+  /** Sends nearly all cases in RESP2, instead of a small sample of each family. */
+  readonly isThorough?: boolean;
+  /** The names of families that are left out. */
+  readonly except?: readonly string[];
+}
+
 export function compareTable(
   test: TestFn,
   comparison: Comparison,
-  versions: readonly (2 | 3)[],
-  except: readonly string[] = [],
+  { resp3 = false, isThorough = false, except = [] }: TableOptions = {},
 ): void {
   const families = FAMILIES.filter(({ name }) => !except.includes(name));
-  for (const resp of versions) for (const family of families) compare(test, comparison, family, resp, ` (RESP${resp})`);
+  const thorough = families.map(({ name, cases }) => ({ name, cases: sampledCases(cases, THOROUGH_STEPS) }));
+  const sampled = families.map(({ name, cases }) => ({ name, cases: sampledCases(cases) }));
+  for (const family of isThorough ? thorough : sampled) compare(test, comparison, family, 2, ' (RESP2)');
+  if (resp3) for (const family of sampled) compare(test, comparison, family, 3, ' (RESP3)');
   for (const family of overtimeFamilies) compare(test, comparison, family, 2, '');
 
   for (const allowed of unansweredByRedis) {
@@ -84,6 +96,8 @@ export function compareTable(
     });
   }
 
+  // A sample of the cases need not meet them all.
+  if (!IS_LONG_RUN) return;
   test.serial('every allowed difference still occurs', (t) => {
     t.deepEqual(comparison.unmet(), []);
   });

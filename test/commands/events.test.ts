@@ -2,6 +2,7 @@
 import test from 'ava';
 import { waitUntil } from '../../scripts/processes/wait.js';
 import { eventClasses } from '../../server/config/event-classes.js';
+import { IS_LONG_RUN } from '../run-mode.js';
 import { LiveServer } from '../unit/commands/live-server.js';
 import { eventDifferences } from './allowed-event-differences.js';
 import type { Case } from './case.js';
@@ -11,6 +12,7 @@ import { HeardEvents } from './heard-events.js';
 import { RawConnection } from './raw-connection.js';
 import { RedisProcess } from './redis-process.js';
 import { pipelineOf } from './request.js';
+import { sampledCases } from './sampled-cases.js';
 
 const CLASSES = 'KEAnm';
 const parsed = eventClasses.parse(CLASSES);
@@ -85,7 +87,7 @@ for (const { name, cases } of FAMILIES) {
   if (name === 'CLIENT') continue;
   test.serial(`${name}: events are those of Redis`, async (t) => {
     const found: string[] = [];
-    for (const steps of cases) found.push(...(await differences(steps)));
+    for (const steps of sampledCases(cases)) found.push(...(await differences(steps)));
     t.is(found.length, 0, found.join('\n\n'));
   });
 }
@@ -129,9 +131,12 @@ test.serial('commands that have waited: events are those of Redis', async (t) =>
   }
 });
 
-test.serial('every allowed difference still occurs', (t) => {
-  t.deepEqual(
-    eventDifferences.filter((difference) => !used.has(difference)).map(({ reason }) => reason),
-    [],
-  );
-});
+// A sample of the cases need not meet them all.
+if (IS_LONG_RUN) {
+  test.serial('every allowed difference still occurs', (t) => {
+    t.deepEqual(
+      eventDifferences.filter((difference) => !used.has(difference)).map(({ reason }) => reason),
+      [],
+    );
+  });
+}

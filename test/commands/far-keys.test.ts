@@ -3,13 +3,14 @@ import test from 'ava';
 import { Redis } from 'ioredis';
 import { ASKED_BYTES, TAKEN_BYTES_MAX } from '../../cluster/coordinator/collections/limits.js';
 import { drawCommand, TWIN_TYPES, type Words } from '../../scripts/chaos/twin-commands.js';
+import { byMode } from '../run-mode.js';
 import { readsOf } from '../simulation/element-reads.js';
 import { Prng } from '../simulation/prng.js';
 import { LiveServer } from '../unit/commands/live-server.js';
 import { RedisProcess } from './redis-process.js';
 
 const COUNT = 1_000;
-const STEPS = 150;
+const STEPS = byMode(25, 150);
 const TIMEOUT_MS = 300_000;
 const ELEMENTS = Array.from({ length: COUNT }, (_, at) => at);
 

@@ -6,10 +6,11 @@ import { UNPACKED_MAX } from '../../cluster/packed/packed-elements.js';
 import { freePorts } from '../../scripts/processes/ports.js';
 import { RedisServer } from '../../scripts/processes/redis-server.js';
 import { READY_MS, TestCluster } from '../integration/processes.js';
+import { byMode, SEED } from '../run-mode.js';
 
 const COUNT = 3 * UNPACKED_MAX;
 const FILLED_AT_ONCE = 128;
-const STEPS = 300;
+const STEPS = byMode(60, 300);
 /** Their replies are in no order. */
 const UNORDERED = ['HKEYS', 'HVALS', 'SMEMBERS'];
 
@@ -116,7 +117,10 @@ for (const [key, { fill, commands, all }] of Object.entries(TYPES)) {
       const some = Array.from({ length: FILLED_AT_ONCE }, (_, at) => fill(from + at));
       await Promise.all(some.flatMap((words) => [ask(theirs, words), ask(ours[0], words)]));
     }
-    const steps = fc.sample(fc.noBias(fc.tuple(fc.nat(), fc.nat(COUNT), fc.nat(COUNT))), { seed: 41, numRuns: STEPS });
+    const steps = fc.sample(fc.noBias(fc.tuple(fc.nat(), fc.nat(COUNT), fc.nat(COUNT))), {
+      seed: SEED,
+      numRuns: STEPS,
+    });
     const asked = steps.map(([which, a, b], step) => commands[which % commands.length](a, b, step));
     for (const [step, words] of [...asked, ...all].entries()) {
       const isQueued = step % 4 === 1 && step < STEPS;

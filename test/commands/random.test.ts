@@ -1,10 +1,11 @@
 import test from 'ava';
+import { byMode } from '../run-mode.js';
 import { LiveServer } from '../unit/commands/live-server.js';
 import { compareOneByOne, comparePipelines } from './compare-random.js';
 import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';
 
-const RUNS = 80;
+const RUNS = byMode(25, 80);
 
 const redis = await RedisProcess.start();
 const live = await LiveServer.start({ loginDelayMaxMs: 0 });

@@ -9,6 +9,7 @@ import { RawConnection } from './raw-connection.js';
 import { RECORDED } from './recorded/families.js';
 import { MODELS } from './recorded/recorded-family.js';
 import { KnownAnswers, type Recording, readRecording, recordedAnswers } from './recorded/recording.js';
+import { sampledCases } from './sampled-cases.js';
 
 /** Each element of a collection has a row, as in long ones. */
 const ROWS = { smallElementsMax: 0 };
@@ -55,7 +56,7 @@ for (const model of MODELS) {
           cases = family.cases;
           answers = replies[family.name] ?? [];
           const found: string[] = [];
-          for (const steps of cases) {
+          for (const steps of name === 'RESP2' ? cases : sampledCases(cases)) {
             if (comparison === inTransaction && linesForTransaction(steps) === undefined) continue;
             found.push(...(await comparison.differences(steps, resp)));
           }

@@ -1,5 +1,5 @@
 /** A redis.conf is good as it is. */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { ask } from '../../scripts/processes/ask.js';
 import { completeConfig, optionRow } from '../../server/config/config.js';
@@ -42,8 +42,7 @@ test('CONFIG SET takes what Redis takes of the options that only Redis has', asy
   }
 });
 
-const ifThere = existsSync(STOCK) ? test : test.skip;
-ifThere('the file that comes with Redis is taken, with its port and its folder', (t) => {
+test('the file that comes with Redis is taken, with its port and its folder', (t) => {
   const config = load(readFileSync(STOCK, 'utf8'));
   t.is(config.port, 6379);
   t.is(config.dir, '/var/lib/redis');

@@ -1,5 +1,6 @@
 /** The same comparison where each collection has a row for each element, as only long ones have otherwise. */
 import test from 'ava';
+import { byMode } from '../run-mode.js';
 import { LiveServer } from '../unit/commands/live-server.js';
 import { compareOneByOne, comparePipelines } from './compare-random.js';
 import { compareTable } from './compare-table.js';
@@ -7,7 +8,7 @@ import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';
 import { pipelineOf } from './request.js';
 
-const RUNS = 80;
+const RUNS = byMode(6, 80);
 /** So commands also read only the elements that they name. */
 const SIZES = { smallElementsMax: 0 };
 const ALL_ANSWER = { n: 3, r: 3, w: 3, loginDelayMaxMs: 0 };
@@ -49,4 +50,4 @@ test.serial('what a pipeline writes does not overtake an earlier command on seve
   t.deepEqual(await inTurn.differences(['SADD k a b', 'SADD k2 b c', 'SCARD k', 'SCARD k2', { raw }], 2, true), []);
 });
 
-compareTable(test, comparison, [2], IN_ANOTHER_ORDER);
+compareTable(test, comparison, { except: IN_ANOTHER_ORDER });

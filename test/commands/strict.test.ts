@@ -1,5 +1,6 @@
 /** The same comparison where all keys are strict: each command then takes another way. */
 import test from 'ava';
+import { byMode } from '../run-mode.js';
 import { LiveServer } from '../unit/commands/live-server.js';
 import { type AllowedDifference, allowedDifferences } from './allowed-differences.js';
 import { compareOneByOne, comparePipelines } from './compare-random.js';
@@ -8,7 +9,7 @@ import { Comparison } from './comparison.js';
 import { RawConnection } from './raw-connection.js';
 import { RedisProcess } from './redis-process.js';
 
-const RUNS = 40;
+const RUNS = byMode(3, 40);
 const STRICT = { strict: true, loginDelayMaxMs: 0 };
 
 const redis = await RedisProcess.start();
@@ -42,4 +43,4 @@ const NO_ONE_STEP: AllowedDifference = {
   even: () => '',
 };
 const model = { open: () => RawConnection.open(redis.port), allowed: [...allowedDifferences, NO_ONE_STEP] };
-compareTable(test, new Comparison(model, alone.port), [2]);
+compareTable(test, new Comparison(model, alone.port));

@@ -12,4 +12,4 @@ test.after.always(async () => {
   await redis.stop();
 });
 
-compareTable(test, new Comparison(redis.port, live.port), [2, 3]);
+compareTable(test, new Comparison(redis.port, live.port), { resp3: true, isThorough: true });

@@ -9,27 +9,19 @@ import { ROLLING } from '../../scripts/chaos/rolling.js';
 import { runChaos } from '../../scripts/chaos/run-chaos.js';
 import { faultsMode } from '../../scripts/chaos/schedule.js';
 import { STRICT } from '../../scripts/chaos/strict.js';
+import { byMode, IS_LONG_RUN } from '../run-mode.js';
 import { portPairs, temporaryFolder } from './processes.js';
 
 const NODES = 5;
-const MINUTE_MS = 60_000;
+const FAULTS_MS = byMode(6_000, 60_000);
+const ELASTIC_MS = 60_000;
 const ROLLING_MS = 30_000;
-const PAUSES_MS = 20_000;
-const STRICT_MS = 30_000;
+const PAUSES_MS = byMode(4_000, 20_000);
+const STRICT_MS = byMode(6_000, 30_000);
 const DEADLINE_MS = 1_200_000;
 
-test.serial(
-  'no acknowledged write is lost and all replicas are equal after a minute of faults on five real nodes',
-  (t) => endsWell(t, faultsMode(true), MINUTE_MS),
-);
-
-test.serial(
-  'what was deleted stays deleted while nodes are away for less and for more than deletes are remembered',
-  (t) => endsWell(t, ROLLING, ROLLING_MS),
-);
-
-test.serial('no acknowledged write is lost while nodes join, leave and are replaced amid the faults', (t) =>
-  endsWell(t, ELASTIC, MINUTE_MS),
+test.serial('no acknowledged write is lost and all replicas are equal after faults on five real nodes', (t) =>
+  endsWell(t, faultsMode(true), FAULTS_MS),
 );
 
 test.serial('no read goes back in time while several nodes at once stand still for a moment', (t) =>
@@ -39,6 +31,19 @@ test.serial('no read goes back in time while several nodes at once stand still f
 test.serial('strict keys behave as on one server amid all faults, and when all nodes are killed at once', (t) =>
   endsWell(t, STRICT, STRICT_MS),
 );
+
+// The first long absence or disk loss of these modes comes only after many seconds. Their short forms are
+// `simulation/away-for-long.test.ts` and `elastic.test.ts`.
+if (IS_LONG_RUN) {
+  test.serial(
+    'what was deleted stays deleted while nodes are away for less and for more than deletes are remembered',
+    (t) => endsWell(t, ROLLING, ROLLING_MS),
+  );
+
+  test.serial('no acknowledged write is lost while nodes join, leave and are replaced amid the faults', (t) =>
+    endsWell(t, ELASTIC, ELASTIC_MS),
+  );
+}
 
 async function endsWell(t: ExecutionContext, mode: Mode, durationMs: number): Promise<void> {
   t.timeout(DEADLINE_MS);

@@ -2,10 +2,11 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { ask } from '../../scripts/processes/ask.js';
 import type { NodeProcess } from '../../scripts/processes/node-process.js';
+import { byMode } from '../run-mode.js';
 import { STOP_MS, TestCluster } from './processes.js';
 
 const LANES = 32;
-const ACKNOWLEDGED_BEFORE_END = 5000;
+const ACKNOWLEDGED_BEFORE_END = byMode(600, 5000);
 const READS_AT_ONCE = 200;
 const ALONE = ['--n', '1', '--r', '1', '--w', '1'];
 

@@ -4,19 +4,25 @@ import { Cluster, Redis } from 'ioredis';
 import { Primaries } from '../../scripts/chaos/replica-digests.js';
 import { ask, connectedPeers, infoField } from '../../scripts/processes/ask.js';
 import { pause, waitUntil } from '../../scripts/processes/wait.js';
+import { byMode } from '../run-mode.js';
 import { ElasticLoad, healed } from './elastic-load.js';
 import { TestCluster } from './processes.js';
 
-const LANES = 12;
+const LANES = byMode(4, 12);
+/** Keys that the clients write and read back between two steps of a test. */
+const ROUNDS = byMode(60, 500);
+const FILLED_KEYS = byMode(2_000, 6_000);
 const WORKED_MS = 180_000;
-const PARTITIONS = 256;
+const PARTITIONS = byMode(64, 256);
+const QUARTER = PARTITIONS / 4;
+const THIRD = Math.floor(PARTITIONS / 3);
 const MAP_EVERY_MS = 50;
 /**
  * A partition is declared after a sixth of `transfer-settle-ms`: all nodes have heard of the ring by then, or reads might
  * miss writes. A request may take long where many processes share a core: that is no error.
  */
 const ARGS = [
-  ...['--enable-debug-command', 'local', '--request-timeout-ms', '10000'],
+  ...['--enable-debug-command', 'local', '--request-timeout-ms', '10000', '--partitions', `${PARTITIONS}`],
   ...['--exchange-period-ms', '2000', '--transfer-settle-ms', '6000'],
 ];
 
@@ -25,27 +31,27 @@ test.serial(
   async (t) => {
     const cluster = await start(t);
     const load = loadThrough(t, cluster);
-    await load.moreRounds(500);
+    await load.moreRounds(ROUNDS);
     const joiner = await cluster.join();
     load.add(new Redis(joiner.port, '127.0.0.1'));
     await healed(t, cluster, load);
-    await load.moreRounds(500);
+    await load.moreRounds(ROUNDS);
     await endsWell(t, cluster, load);
-    t.deepEqual(await tokensOf(joiner.port), [64, 64, 64, 64]);
-    t.is(await infoField(joiner.port, 'membership', 'partitions_held'), `${(PARTITIONS / 4) * 3}`);
+    t.deepEqual(await tokensOf(joiner.port), [QUARTER, QUARTER, QUARTER, QUARTER]);
+    t.is(await infoField(joiner.port, 'membership', 'partitions_held'), `${3 * QUARTER}`);
   },
 );
 
 test.serial('a node leaves while clients work: it ends with exit code 0, and nothing is lost', async (t) => {
   const cluster = await start(t, 4);
   const load = loadThrough(t, cluster, 3);
-  await load.moreRounds(500);
+  await load.moreRounds(ROUNDS);
   const end = await cluster.leave(cluster.node(3));
   t.deepEqual(end, { code: 0, signal: null });
   await healed(t, cluster, load);
-  await load.moreRounds(100);
+  await load.moreRounds(ROUNDS);
   await endsWell(t, cluster, load);
-  t.deepEqual((await tokensOf(cluster.node(0).port)).sort(), [85, 85, 86]);
+  t.deepEqual((await tokensOf(cluster.node(0).port)).sort(), [THIRD, THIRD, THIRD + 1]);
 });
 
 test.serial('a new node takes the place of a dead one', async (t) => {
@@ -53,7 +59,7 @@ test.serial('a new node takes the place of a dead one', async (t) => {
   const dead = cluster.node(2);
   const id = String(await ask(dead.port, 'CLUSTER', 'MYID'));
   const load = loadThrough(t, cluster, 2);
-  await load.moreRounds(300);
+  await load.moreRounds(ROUNDS);
   const before = await primariesWithAll(cluster);
   await dead.kill();
   cluster.forget(dead);
@@ -65,14 +71,14 @@ test.serial('a new node takes the place of a dead one', async (t) => {
     before.text.replaceAll(`${dead.port}`, `${heir.port}`),
     'the tokens of all others are where they were',
   );
-  await load.moreRounds(100);
+  await load.moreRounds(ROUNDS);
   await endsWell(t, cluster, load);
 });
 
 test.serial('a fresh node and a cluster meet', async (t) => {
   const cluster = await start(t);
   const load = loadThrough(t, cluster);
-  await load.moreRounds(200);
+  await load.moreRounds(ROUNDS);
   const { node, peerPort } = await cluster.startAlone();
   // Again where the machine was too slow for the nodes to talk.
   await waitUntil('they meet', WORKED_MS, async () => {
@@ -81,7 +87,7 @@ test.serial('a fresh node and a cluster meet', async (t) => {
   });
   await healed(t, cluster, load);
   await endsWell(t, cluster, load);
-  t.deepEqual(await tokensOf(node.port), [64, 64, 64, 64]);
+  t.deepEqual(await tokensOf(node.port), [QUARTER, QUARTER, QUARTER, QUARTER]);
 });
 
 test.serial(
@@ -89,10 +95,10 @@ test.serial(
   async (t) => {
     const cluster = await start(t, 3, ['--background-rate-max', '500', '--background-rate-min', '500']);
     const load = loadThrough(t, cluster, 1);
-    await load.moreRounds(100);
-    await fill(cluster.node(0).port, 6000);
+    await load.moreRounds(ROUNDS);
+    await fill(cluster.node(0).port, FILLED_KEYS);
     const joiner = await cluster.join();
-    const first = await partlyReceived(joiner.port, 192);
+    const first = await partlyReceived(joiner.port, 3 * QUARTER);
     await joiner.kill();
     void joiner.launch();
     await joiner.ready(0, WORKED_MS);
@@ -105,7 +111,7 @@ test.serial(
     await load.end();
     for (const { port } of cluster.nodes) {
       t.deepEqual(await load.wrongThrough(port), [], `through port ${port}`);
-      t.deepEqual(await missingThrough(port, 6000), [], `through port ${port}`);
+      t.deepEqual(await missingThrough(port, FILLED_KEYS), [], `through port ${port}`);
     }
   },
 );
@@ -118,7 +124,7 @@ test.serial('ioredis Cluster works on while three nodes become five and then fou
   );
   const load = new ElasticLoad([client], LANES);
   t.teardown(() => load.end());
-  await load.moreRounds(500);
+  await load.moreRounds(ROUNDS);
   const maps = new MapWatch(cluster.node(0).port);
   t.teardown(() => maps.end());
   const joiners = await Promise.all([cluster.join(), cluster.join()]);
@@ -126,10 +132,10 @@ test.serial('ioredis Cluster works on while three nodes become five and then fou
   await maps.end();
   t.true(maps.seen.size > 2, 'partitions went over one by one');
   for (const { port } of joiners) t.true(maps.last.includes(`${port}`));
-  await load.moreRounds(500);
+  await load.moreRounds(ROUNDS);
   t.deepEqual(await cluster.leave(cluster.node(1)), { code: 0, signal: null });
   await healed(t, cluster, load);
-  await load.moreRounds(500);
+  await load.moreRounds(ROUNDS);
   // It asks for the map every now and then.
   await waitUntil('the client knows who is there', WORKED_MS, () => {
     const known = client.nodes('master').map(({ options }) => options.port);

@@ -4,9 +4,10 @@ import test from 'ava';
 import { Redis } from 'ioredis';
 import { ask, infoField } from '../../scripts/processes/ask.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { byMode } from '../run-mode.js';
 import { TestCluster } from './processes.js';
 
-const MEMORY_BYTES = 16 * 1024 * 1024;
+const MEMORY_BYTES = byMode(8 * 1024 * 1024, 16 * 1024 * 1024);
 const VALUE = Buffer.alloc(10_000, 'v');
 /** Five times what a node may hold. */
 const WRITES = Math.ceil((5 * MEMORY_BYTES) / VALUE.length);

@@ -5,12 +5,13 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { EXPERIMENTS } from '../../scripts/experiments/plan.js';
+import { byMode } from '../run-mode.js';
 import { PATIENT_ENVIRONMENT } from './processes.js';
 
 const PROGRAM = fileURLToPath(new URL('../../scripts/experiments.js', import.meta.url));
 
-/** One after the other: each has up to five nodes. */
-for (const name of EXPERIMENTS) {
+/** One after the other: each has up to five nodes. They share their harness, so `npm test` runs only the cheapest. */
+for (const name of byMode<readonly string[]>(['table2'], EXPERIMENTS)) {
   test.serial(`npm run experiments -- ${name} measures, and keeps a table and a drawing`, (t) => {
     t.timeout(900_000);
     const out = mkdtempSync(join(tmpdir(), 'cartwheel-test-experiments-'));

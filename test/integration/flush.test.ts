@@ -3,11 +3,12 @@ import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
 import { ask } from '../../scripts/processes/ask.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { byMode } from '../run-mode.js';
 import { READY_MS, runProgram, TestCluster, WATCHFUL } from './processes.js';
 
 const SWEPT_MS = 180_000;
 const NOTICED_MS = 60_000;
-const KEYS = Array.from({ length: 2_000 }, (_, index) => `key:${index}`);
+const KEYS = Array.from({ length: byMode(300, 2_000) }, (_, index) => `key:${index}`);
 const LOT = 100;
 const LATER = Array.from({ length: 100 }, (_, index) => `later:${index}`);
 /** A node that reads shows what it holds itself. */

@@ -6,6 +6,7 @@ import test, { type ExecutionContext } from 'ava';
 import { ask } from '../../scripts/processes/ask.js';
 import { removeFolder } from '../../scripts/processes/remove-folder.js';
 import { waitUntil, within } from '../../scripts/processes/wait.js';
+import { byMode } from '../run-mode.js';
 import { launchLine } from './launched.js';
 import { portPairs, READY_MS, runProgram, STOP_MS, temporaryFolder } from './processes.js';
 
@@ -46,7 +47,7 @@ test.before('npm makes a package of sources that were never built', async (t) =>
 
 test.after.always(() => removeFolder(folder));
 
-for (const line of [20, 22, 24, 26]) {
+for (const line of byMode([Number.parseInt(process.versions.node, 10)], [20, 22, 24, 26])) {
   test.serial(`on Node.js ${line} the installed program has after a restart what was written before`, async (t) => {
     const place = join(folder, `${line}`);
     t.teardown(() => removeFolder(place));

@@ -1,12 +1,14 @@
 /** A stock ioredis goes on without an error while one of three nodes is killed and comes back. */
+
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
-import { TestCluster } from './processes.js';
+import { byMode } from '../run-mode.js';
+import { cluster } from './shared-cluster.js';
 
-const KEYS = 10_000;
+const KEYS = byMode(1_500, 10_000);
 const LANES = 50;
-const KILL_AFTER = 2000;
-const REVIVE_AFTER = 5000;
+const KILL_AFTER = byMode(300, 2000);
+const REVIVE_AFTER = byMode(750, 5000);
 const VICTIM = 2;
 
 interface Kind {
@@ -24,23 +26,19 @@ const KINDS: readonly Kind[] = [
 ];
 
 for (const { name, connect } of KINDS) {
-  test.serial(`${name} sets and gets 10,000 keys while a node is killed and comes back`, async (t) => {
-    const cluster = await TestCluster.start();
-    t.teardown(() => cluster.close());
+  test.serial(`${name} sets and gets ${KEYS} keys while a node is killed and comes back`, async (t) => {
     const client = connect(cluster.ports);
     t.teardown(() => client.disconnect());
     const errors: Error[] = [];
     client.on('error', (error: Error) => errors.push(error));
 
-    await workThroughAKill(cluster, client);
+    await workThroughAKill(client);
     t.deepEqual(errors, []);
-    await allRightThroughEveryNode(t, cluster);
+    await allRightThroughEveryNode(t);
   });
 }
 
 test.serial('a pipeline is answered in its order: what follows an MGET does not show in it', async (t) => {
-  const cluster = await TestCluster.start();
-  t.teardown(() => cluster.close());
   const client = new Redis(cluster.ports[0] ?? 0, '127.0.0.1');
   t.teardown(() => client.disconnect());
   const others = Array.from({ length: 10 }, (_, index) => `other:${index}`);
@@ -61,7 +59,7 @@ function valueFor(index: number): string {
 }
 
 /** Sets and gets every key, many at a time; kills a node and starts it again on the way. Any failed command rejects. */
-async function workThroughAKill(cluster: TestCluster, client: Redis | Cluster): Promise<void> {
+async function workThroughAKill(client: Redis | Cluster): Promise<void> {
   let done = 0;
   let revived: Promise<void> | undefined;
   let killed: Promise<void> | undefined;
@@ -79,7 +77,7 @@ async function workThroughAKill(cluster: TestCluster, client: Redis | Cluster): 
   await revived;
 }
 
-async function allRightThroughEveryNode(t: ExecutionContext, cluster: TestCluster): Promise<void> {
+async function allRightThroughEveryNode(t: ExecutionContext): Promise<void> {
   const keys = Array.from({ length: KEYS }, (_, index) => `key:${index}`);
   for (const port of cluster.ports) {
     const client = new Redis(port, '127.0.0.1');

@@ -3,6 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { ask, infoField } from '../../scripts/processes/ask.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { byMode } from '../run-mode.js';
 import { TestCluster } from './processes.js';
 import { redisCliText } from './redis-cli.js';
 
@@ -12,15 +13,23 @@ const UNREACHED_MS = 60_000;
 const SLOW = ['--request-timeout-ms', '10000'];
 /** Nobody is brought what it missed but by reads. */
 const STAYS_STALE = ['--hint-window-ms', '1000', '--exchange-period-ms', '0'];
-const STAY = Array.from({ length: 2_000 }, (_, index) => `stay:${index}`);
-const COME_AND_GO = 300;
+const MOVES_SOON = [
+  '--transfer-settle-ms',
+  '1000',
+  '--exchange-period-ms',
+  '2000',
+  '--partitions',
+  byMode('32', '256'),
+];
+const STAY = Array.from({ length: byMode(300, 2_000) }, (_, index) => `stay:${index}`);
+const COME_AND_GO = byMode(30, 300);
 const AT_ONCE = 100;
 
 test.serial(
   'SCAN gives every key that stays, each step through another node, while a node joins and another leaves',
   async (t) => {
     t.timeout(TEST_MS);
-    const cluster = await started(t, [...SLOW, '--transfer-settle-ms', '1000', '--exchange-period-ms', '2000']);
+    const cluster = await started(t, [...SLOW, ...MOVES_SOON]);
     const [first, second] = cluster.nodes.map(({ port }) => client(t, port));
     await writeAll(first, STAY);
     let done = false;

@@ -1,11 +1,12 @@
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { infoField } from '../../scripts/processes/ask.js';
+import { byMode } from '../run-mode.js';
 import { TestCluster } from './processes.js';
 
 const VALUE = Buffer.alloc(1024 * 1024, 'v');
 const CLIENTS = 30;
-const WRITES_EACH = 4;
+const WRITES_EACH = byMode(1, 4);
 /** Much less than what the clients have under way: nobody may be refused for it. */
 const SMALL_MEMORY = ['--maxmemory', '8mb'];
 /** Only how much is under way is to be shown here, not how fast the machine is. */

@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { TestCluster } from './processes.js';
+import { byMode } from '../run-mode.js';
+import { cluster } from './shared-cluster.js';
 
 const KIB = 1024;
 /** Around each length from which on values are handled in another way. */
@@ -10,12 +11,10 @@ const LENGTHS = [0, 1, 100, 2, 4, 8, 16, 64, 128, 256, 1024].flatMap((length, in
 );
 const KEYS = 20;
 const CLIENTS = 8;
-const WRITES_EACH = 120;
+const WRITES_EACH = byMode(30, 120);
 
 test('values of all lengths come back as they were, whatever is written beside them', async (t) => {
   t.timeout(300_000);
-  const cluster = await TestCluster.start();
-  t.teardown(() => cluster.close());
   const clients = Array.from({ length: CLIENTS }, (_, who) => {
     const port = cluster.ports[who % cluster.ports.length] ?? 0;
     return new Redis({ port, maxRetriesPerRequest: 0 });

@@ -6,17 +6,16 @@ import { generate } from '../../scripts/load/generate.js';
 import { decode } from '../../scripts/load/latencies.js';
 import type { Traffic } from '../../scripts/load/traffic.js';
 import { removeFolder } from '../../scripts/processes/remove-folder.js';
-import { TestCluster, temporaryFolder } from './processes.js';
+import { temporaryFolder } from './processes.js';
+import { cluster } from './shared-cluster.js';
 
 /** As much as a slow machine can do beside other work. */
 const RATE = 50;
 const SECONDS = 3;
 
 test('an open loop goes on at its rate when a node dies: what was under way there is lost, the others answer', async (t) => {
-  const cluster = await TestCluster.start({ nodeCount: 3 });
   const folder = temporaryFolder();
   t.teardown(async () => {
-    await cluster.close();
     removeFolder(folder);
   });
   const logPath = join(folder, 'latencies.hlog');

@@ -7,9 +7,10 @@ import { removeFolder } from '../../scripts/processes/remove-folder.js';
 import { readWishes } from '../../scripts/profile/plan.js';
 import { ProfiledCluster } from '../../scripts/profile/profiled-cluster.js';
 import { type AllocationNode, allocationCosts, type CpuProfile, cpuCosts } from '../../scripts/profile/self-costs.js';
+import { byMode } from '../run-mode.js';
 import { PATIENT } from './processes.js';
 
-const REQUESTS = 5000;
+const REQUESTS = byMode(2500, 5000);
 
 test('a node is recorded while clients use it, and its time and memory have cost centres', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));

@@ -1,19 +1,19 @@
 /** Subscribers whose node dies. */
+
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../scripts/processes/wait.js';
-import { READY_MS, TestCluster } from './processes.js';
+import { READY_MS } from './processes.js';
+import { cluster } from './shared-cluster.js';
 
 const SEEN_MS = 120_000;
 const BEFORE = 200;
 const AFTER = 200;
 
 test('subscribers go on at another node when theirs is killed, and those elsewhere miss nothing', async (t) => {
-  const cluster = await TestCluster.start();
   const clients: Redis[] = [];
   t.teardown(() => {
     for (const client of clients) client.disconnect();
-    return cluster.close();
   });
   const connect = (index: number): Redis => {
     const client = new Redis({ port: cluster.node(index).port });

@@ -1,16 +1,11 @@
 import test from 'ava';
 import { connectedPeers } from '../../scripts/processes/ask.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
-import { READY_MS, runProgram, TestCluster } from './processes.js';
+import { READY_MS, runProgram } from './processes.js';
 import { redisCli, redisCliText } from './redis-cli.js';
+import { cluster } from './shared-cluster.js';
 
 const SLOT_COUNT = 16_384;
-let cluster: TestCluster;
-
-test.before(async () => {
-  cluster = await TestCluster.start();
-});
-test.after.always(() => cluster?.close());
 
 test('what redis-cli sets through one node it gets through every node', async (t) => {
   await redisCli(cluster.node(0).port, 'SET', 'greeting', 'hello');

@@ -1,8 +1,9 @@
 /** Consumers of one group at all nodes, while one of these dies with what it has not acknowledged. */
+
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../scripts/processes/wait.js';
-import { TestCluster } from './processes.js';
+import { cluster } from './shared-cluster.js';
 
 const SEEN_MS = 120_000;
 const STREAM = 'jobs';
@@ -17,11 +18,9 @@ const IDLE_MS = 1_000;
 type Entries = readonly (readonly [id: string, fields: readonly string[]])[];
 
 test('each entry of a group is acknowledged once while a node with some of its consumers dies', async (t) => {
-  const cluster = await TestCluster.start();
   const clients: Redis[] = [];
   t.teardown(() => {
     for (const client of clients) client.disconnect();
-    return cluster.close();
   });
   const connect = (index: number): Redis => {
     const client = new Redis(cluster.node(index).port, { retryStrategy: () => null });

@@ -1,19 +1,15 @@
 /** Clients of a cluster that cache what they read. */
+
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { BasicClientSideCache, createClient } from 'redis';
 import { waitUntil } from '../../scripts/processes/wait.js';
-import { TestCluster } from './processes.js';
+import { byMode } from '../run-mode.js';
+import { cluster } from './shared-cluster.js';
 
 const SEEN_MS = 60_000;
-const ROUNDS = 100;
+const ROUNDS = byMode(30, 100);
 const KEYS = ['a', 'b', 'c'];
-
-async function open(t: ExecutionContext): Promise<TestCluster> {
-  const cluster = await TestCluster.start();
-  t.teardown(() => cluster.close());
-  return cluster;
-}
 
 function connect(t: ExecutionContext, port: number, protocol: 2 | 3 = 3): Redis {
   const client = new Redis({ port, protocol });
@@ -32,7 +28,6 @@ async function connectCaching(t: ExecutionContext, port: number) {
 }
 
 test('the cache of node-redis shows what is written at other nodes, also when one is killed', async (t) => {
-  const cluster = await open(t);
   const readers = await Promise.all([0, 1].map((index) => connectCaching(t, cluster.node(index).port)));
   const write = async (writer: Redis, from: number): Promise<void> => {
     for (let round = from; round < from + ROUNDS; round++) {
@@ -57,7 +52,6 @@ test('the cache of node-redis shows what is written at other nodes, also when on
 });
 
 test('the cache of node-redis lets go of keys that expire, are deleted or flushed', async (t) => {
-  const cluster = await open(t);
   const { client } = await connectCaching(t, cluster.node(0).port);
   const writer = connect(t, cluster.node(1).port);
   const shows = (key: string, value: string | null) =>
@@ -81,7 +75,6 @@ test('the cache of node-redis lets go of keys that expire, are deleted or flushe
 });
 
 test('a client of RESP2 hears of changes at another node through a subscriber', async (t) => {
-  const cluster = await open(t);
   const [reader, subscriber, writer] = [0, 0, 1].map((index) => connect(t, cluster.node(index).port, 2));
   if (reader === undefined || subscriber === undefined || writer === undefined) throw new Error('a client is missing');
   const heard: unknown[] = [];
@@ -109,7 +102,6 @@ test('a client of RESP2 hears of changes at another node through a subscriber', 
 });
 
 test('with BCAST a client hears of all keys that begin so, wherever they are written', async (t) => {
-  const cluster = await open(t);
   const client = createClient({
     socket: { host: '127.0.0.1', port: cluster.node(0).port },
     RESP: 3,
@@ -132,7 +124,6 @@ test('with BCAST a client hears of all keys that begin so, wherever they are wri
 });
 
 test('a client that was told to drop all because a node has died still hears of the keys that it had read', async (t) => {
-  const cluster = await open(t);
   const [reader, subscriber, writer] = [0, 0, 1].map((index) => connect(t, cluster.node(index).port, 2));
   const heard: string[] = [];
   subscriber.on('message', (_channel, keys) => heard.push(`${keys}`));

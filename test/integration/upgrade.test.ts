@@ -4,11 +4,12 @@ import test from 'ava';
 import { Redis } from 'ioredis';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { byMode } from '../run-mode.js';
 import { ElasticLoad, healed } from './elastic-load.js';
 import { logLines } from './log-lines.js';
 import { READY_MS, TestCluster } from './processes.js';
 
-const LANES = 12;
+const LANES = byMode(6, 12);
 const LATEST = ['--protocol-version-max', `${VERSION_MAX}`];
 /** The last one without leads. */
 const OLDER = 9;
@@ -16,10 +17,11 @@ const EARLIER = ['--protocol-version-max', `${OLDER}`];
 const ARGS = ['--enable-debug-command', 'local', '--exchange-period-ms', '2000'];
 
 // Which nodes are the older ones decides who dials, coordinates and stores in which version: both halves are both.
-for (const old of [
+const HALVES = [
   [0, 1],
   [2, 3],
-]) {
+];
+for (const old of HALVES) {
   test.serial(
     `four nodes, of which ${old.join(' and ')} speak an older version, serve as one, and are upgraded one by one under load`,
     async (t) => {
@@ -30,14 +32,14 @@ for (const old of [
       const clients = cluster.ports.map((port) => new Redis(port, '127.0.0.1'));
       const load = new ElasticLoad(clients, LANES);
       t.teardown(() => load.end());
-      await load.moreRounds(1000);
+      await load.moreRounds(byMode(200, 1000));
       const versions = cluster.nodes.map((_, index) => (old.includes(index) ? OLDER : VERSION_MAX));
       await waitUntilSpoken(cluster, versions);
       for (const [index, client] of clients.entries()) {
         await load.remove(client);
         await cluster.restart(index, LATEST);
         load.add(new Redis(cluster.node(index).port, '127.0.0.1'));
-        await load.moreRounds(200);
+        await load.moreRounds(byMode(40, 200));
       }
       await healed(t, cluster, load);
       await load.end();

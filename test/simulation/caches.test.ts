@@ -5,6 +5,7 @@
 import test from 'ava';
 import type { ClusterNode } from '../../cluster/node.js';
 import { versionFingerprint } from '../../cluster/version/encoded.js';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';
@@ -12,7 +13,7 @@ import { DB } from './row-name.js';
 import { SmallCluster, STRICT_ROW } from './small-cluster.js';
 
 const FIRST_SEED = 300;
-const SEEDS = 3;
+const SEEDS = byMode(1, 3);
 const STEPS = 12_000;
 const STEP_US = 1_000;
 const KEYS = 20;

@@ -1,10 +1,11 @@
 import test from 'ava';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { simulateCollections } from './collections.js';
 import type { TroubleKind } from './troubles.js';
 
 const FIRST_SEED = 12_000;
-const SEEDS = 2;
+const SEEDS = byMode(1, 2);
 const DURATION_MS = 1_500;
 
 const SCENES: Readonly<Record<string, readonly TroubleKind[]>> = {

@@ -8,6 +8,7 @@ import { isElement } from '../../cluster/ring/address.js';
 import { newestLiveSibling } from '../../cluster/version/encoded.js';
 import { copyCollection } from '../../server/commands/keys/put-collection.js';
 import { runSteps } from '../../server/commands/steps.js';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { viewOf } from './disk-view.js';
 import type { Machine } from './machine.js';
@@ -48,7 +49,7 @@ function rowsAt({ node }: Machine, key: string, names: readonly string[]): numbe
 }
 
 for (const who of ['the node that copies it', 'the lead of the new key', 'another replica'] as const) {
-  for (const rows of [1, MEMBERS.length / 2, MEMBERS.length]) {
+  for (const rows of byMode([MEMBERS.length / 2], [1, MEMBERS.length / 2, MEMBERS.length])) {
     test.serial(`a copy is whole or not there when ${who} dies with ${rows} rows and without a head`, async (t) => {
       t.timeout(BUSY_MS);
       const story = await Story.begin(undefined, 3);
@@ -125,7 +126,7 @@ for (const who of ['nobody', 'the node that copies it', 'the lead of the key', '
       await story.run(copying, 'sadd', to, ...OLD);
       await story.pass(GONE_MS);
       const [sets, sizes] = [[OLD, MEMBERS].map((set) => set.toSorted()), [OLD.length, MEMBERS.length]];
-      for (let times = 0; times < 3; times++) {
+      for (let times = 0; times < byMode(2, 3); times++) {
         const copied = copy(story, copying, from, to, true);
         const isWritten = (): boolean => rowsAt(copying, to, MEMBERS.slice(-1)) > 0;
         if (times === 0) await story.until('the last row', () => isWritten() || copied.answer !== undefined);

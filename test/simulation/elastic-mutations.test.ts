@@ -8,6 +8,7 @@ import type { ClusterNode } from '../../cluster/node.js';
 import type { WriteWaiter } from '../../cluster/replica/replica.js';
 import type { Partition } from '../../cluster/ring/slots.js';
 import { versionFingerprint } from '../../cluster/version/encoded.js';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { type Broken, findViolation } from './find-violation.js';
 import type { Tampering } from './machine.js';
@@ -56,7 +57,7 @@ function afterChanges(
 for (const [name, moves] of Object.entries({ MOVES, LOSSES })) {
   test.serial(`where nothing is broken the same seeds pass: ${name}`, async (t) => {
     t.timeout(BUSY_MS);
-    for (let seed = FIRST_SEED; seed < FIRST_SEED + 3; seed++) {
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + byMode(1, 3); seed++) {
       const { violations } = await simulate({ seed, durationMs: 5_000, ...moves });
       t.deepEqual(violations, []);
     }
@@ -83,6 +84,7 @@ test.serial(
     t.timeout(BUSY_MS);
     const broken: Broken = {
       ...MOVES,
+      firstSeed: 7_001,
       tampering: {
         node: (_machine, node) =>
           afterChanges(node, (membership, partition, n, isWanted, holds) => {
@@ -103,6 +105,7 @@ test.serial('puts that are not sent to a receiver are found out', async (t) => {
   t.timeout(BUSY_MS);
   const broken: Broken = {
     ...LOSSES,
+    firstSeed: 7_003,
     tampering: {
       node(_machine, { routes }) {
         const placement = routes.placement.bind(routes);

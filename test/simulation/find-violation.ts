@@ -28,7 +28,7 @@ export async function findViolation(
     });
     const found = violations.find((violation) => expected.test(violation));
     if (found !== undefined) {
-      t.log(`${i + 1} seeds: ${found}`);
+      t.log(`seed ${firstSeed + i}: ${found}`);
       return found;
     }
   }

@@ -1,6 +1,7 @@
 /** What the simulator checks of flushes must be able to fail: each rule that is left out is found out. */
 import test from 'ava';
 import { Watermarks } from '../../cluster/replica/watermarks.js';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { type Broken, findViolation } from './find-violation.js';
 import { simulate } from './simulation.js';
@@ -14,7 +15,7 @@ const FLUSHES: Broken = {
 
 test.serial('flushes beside nodes that are down or cut off do what they promise', async (t) => {
   t.timeout(BUSY_MS);
-  for (let seed = 7_000; seed < 7_004; seed++) {
+  for (let seed = 7_000; seed < 7_000 + byMode(1, 4); seed++) {
     const { violations } = await simulate({ seed, durationMs: 5_000, isElastic: false, ...FLUSHES });
     t.deepEqual(violations, []);
   }
@@ -27,7 +28,13 @@ test.serial('nodes that are not asked about databases when a link stands are fou
       databases.greet = () => undefined;
     },
   };
-  t.truthy(await findViolation(t, { ...FLUSHES, tampering }, /^(no agreement about databases|no convergence)/));
+  t.truthy(
+    await findViolation(
+      t,
+      { ...FLUSHES, tampering, firstSeed: 7_002 },
+      /^(no agreement about databases|no convergence)/,
+    ),
+  );
 });
 
 test.serial('a replica that takes what was flushed from others is found out', async (t) => {
@@ -54,7 +61,7 @@ test.serial('a replica that takes what was flushed from others is found out', as
   try {
     // Who was cut off is brought what is older than a flush, and of many keys some are not written again afterwards.
     const workload = { keys: 60, readPercent: 5 };
-    const often: Broken = { ...FLUSHES, faults: ['flush', 'isolate'], workload, tampering };
+    const often: Broken = { ...FLUSHES, faults: ['flush', 'isolate'], workload, tampering, firstSeed: 7_014 };
     t.truthy(await findViolation(t, often, /^(outlived a flush|no convergence)/));
   } finally {
     Object.assign(Watermarks.prototype, { isFlushed, survivorsOf });
@@ -69,7 +76,7 @@ test.serial('a watermark that is lower than what was acknowledged before is foun
       replica.flushUpTo = (db, counter) => flushUpTo(db, counter - 10_000_000);
     },
   };
-  t.truthy(await findViolation(t, { ...FLUSHES, tampering }, /^outlived a flush/));
+  t.truthy(await findViolation(t, { ...FLUSHES, tampering, firstSeed: 7_003 }, /^outlived a flush/));
 });
 
 test.serial('a node that goes on minting below what was flushed is found out', async (t) => {
@@ -85,5 +92,7 @@ test.serial('a node that goes on minting below what was flushed is found out', a
       };
     },
   };
-  t.truthy(await findViolation(t, { ...FLUSHES, tampering }, /^(lost write|stale read|no convergence)/));
+  t.truthy(
+    await findViolation(t, { ...FLUSHES, tampering, firstSeed: 7_001 }, /^(lost write|stale read|no convergence)/),
+  );
 });

@@ -5,13 +5,14 @@
  */
 import test from 'ava';
 import type { Placement } from '../../cluster/coordinator/placement.js';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { USUAL } from './draw.js';
 import { type Broken, findViolation } from './find-violation.js';
 import { simulate } from './simulation.js';
 
 const FIRST_SEED = 7_000;
-const SEEDS = 4;
+const SEEDS = byMode(1, 4);
 
 const ORDERLY: Broken = {
   isElastic: true,
@@ -52,6 +53,7 @@ test.serial(
     t.timeout(BUSY_MS);
     const broken: Broken = {
       ...ONE_WRITTEN,
+      firstSeed: 7_007,
       tampering: {
         node(_machine, { routes }) {
           const placement = routes.placement.bind(routes);

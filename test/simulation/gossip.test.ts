@@ -1,11 +1,12 @@
 /** How news spreads in clusters of the real membership code, alone: no wire, no data. */
 import test from 'ava';
+import { byMode } from '../run-mode.js';
 import { GossipNet } from '../unit/membership/gossip-net.js';
 import { memberAt } from '../unit/membership/histories.js';
 import { BUSY_MS } from './busy.js';
 
 const NODES = 100;
-const SEEDS = 6;
+const SEEDS = byMode(1, 6);
 const ROUND_MS = 1_000;
 const ROUNDS_MAX = 15;
 const REST_ROUNDS = 10;

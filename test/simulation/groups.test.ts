@@ -7,6 +7,7 @@ import type { ClusterNode } from '../../cluster/node.js';
 import { BUFFER, LOG, PENDING } from '../../cluster/replica/replica.js';
 import { decodeObject } from '../../cluster/version/codec.js';
 import { type Dot, hasSeen } from '../../cluster/version/object.js';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { viewOf } from './disk-view.js';
 import type { Machine, Tampering } from './machine.js';
@@ -129,7 +130,7 @@ async function run(seed: number, durability: 'buffer' | 'log' | 'fsync', breaks 
 test.serial('no replica ever holds half of what was written together, whenever it is killed', async (t) => {
   t.timeout(BUSY_MS);
   for (const durability of ['buffer', 'log', 'fsync'] as const) {
-    for (let seed = 1; seed <= 4; seed++) {
+    for (let seed = 1; seed <= byMode(1, 4); seed++) {
       const { found, count } = await run(seed, durability);
       t.deepEqual(found, [], `seed ${seed}, ${durability}`);
       t.true(count > 20);

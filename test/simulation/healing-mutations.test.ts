@@ -47,12 +47,14 @@ test.serial(
   async (t) => {
     t.timeout(BUSY_MS);
     agreeToAll(t);
-    t.truthy(await findViolation(t, { ...FORGOTTEN_TOO_SOON, times: FORGETFUL }, /^resurrection/));
+    t.truthy(await findViolation(t, { ...FORGOTTEN_TOO_SOON, times: FORGETFUL, firstSeed: 7_003 }, /^resurrection/));
   },
 );
 
 test.serial('a cache that does not mind what others hold is found to bring evicted values back', async (t) => {
   t.timeout(BUSY_MS);
   agreeToAll(t);
-  t.truthy(await findViolation(t, { ...FORGOTTEN_TOO_SOON, times: USUAL, evicts: true }, /^resurrection/));
+  t.truthy(
+    await findViolation(t, { ...FORGOTTEN_TOO_SOON, times: USUAL, evicts: true, firstSeed: 7_034 }, /^resurrection/),
+  );
 });

@@ -5,6 +5,7 @@ import { Elements } from '../../cluster/replica/elements.js';
 import { LOT_COLLECTION_MIN } from '../../cluster/replica/limits.js';
 import { Address } from '../../cluster/ring/address.js';
 import { STORAGE_KIND } from '../../cluster/storage/layout.js';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { runCommand } from './command.js';
 import { readsOf } from './element-reads.js';
@@ -13,7 +14,7 @@ import { Prng } from './prng.js';
 import { STRICT_ROW } from './small-cluster.js';
 import { Story } from './story.js';
 
-const SEEDS = [1, 2, 3];
+const SEEDS = byMode([1], [1, 2, 3]);
 const GONE_MS = 3_000;
 /** Long, where a small collection has 8. */
 const COUNT = 1_500;

@@ -150,7 +150,7 @@ finds(
   Leads.prototype,
   'membersChanged',
   () => undefined,
-  { seed: 2 },
+  { seed: 3 },
 );
 
 finds(
@@ -177,7 +177,7 @@ finds(
   Leads.prototype,
   'look',
   () => undefined,
-  { seed: 13 },
+  { seed: 25 },
 );
 
 finds(

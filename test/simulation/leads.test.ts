@@ -1,10 +1,11 @@
 import test from 'ava';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { ALL_HAPPENINGS, type Happening, NOBODY_DIES } from './lead-happenings.js';
 import { simulateLeads } from './leads.js';
 
 const FIRST_SEED = 1;
-const SEEDS = 2;
+const SEEDS = byMode(1, 2);
 const DURATION_MS = 4_000;
 
 const SCENES: Readonly<Record<string, readonly Happening[]>> = {

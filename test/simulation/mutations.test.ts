@@ -9,6 +9,7 @@ import { STORED } from '../../cluster/replica/replica.js';
 import { STORAGE_KIND } from '../../cluster/storage/layout.js';
 import { decodeObject, encodeObject } from '../../cluster/version/codec.js';
 import type { VersionedObject } from '../../cluster/version/object.js';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { type Broken, findViolation } from './find-violation.js';
 import type { Machine, Tampering } from './machine.js';
@@ -96,6 +97,7 @@ finds(
   'an actor that is used again after its memory was lost is found to lose writes',
   {
     ...QUIET_KEYS_AND_KILLS,
+    firstSeed: 7_006,
     tampering: {
       world: (machine, world) => ({
         ...world,
@@ -111,6 +113,7 @@ finds(
   {
     durability: 'fsync',
     faults: ['empty'],
+    firstSeed: 7_001,
     workload: { keys: 60, readPercent: 5 },
     nodes: 3,
     durationMs: 20_000,
@@ -136,7 +139,7 @@ const HINTS_ALONE: Broken = {
 test.serial('hints alone bring restarted nodes what they have missed', async (t) => {
   t.timeout(BUSY_MS);
   // In the first seed a node stops before it has written an increment that the lead has left to it. Nobody acknowledged that, or has a hint.
-  for (let seed = FIRST_SEED + 1; seed <= FIRST_SEED + 5; seed++) {
+  for (let seed = FIRST_SEED + 1; seed <= FIRST_SEED + byMode(1, 5); seed++) {
     const { violations } = await simulate({ seed, durationMs: DURATION_MS, ...HINTS_ALONE });
     t.deepEqual(violations, []);
   }
@@ -146,6 +149,7 @@ finds(
   'hints that are forgotten are found out by replicas that stay apart',
   {
     ...HINTS_ALONE,
+    firstSeed: 7_027,
     tampering: {
       node(_machine, { hints }) {
         hints.keep = () => STORED;
@@ -157,13 +161,13 @@ finds(
 
 finds(
   'a coordinator that waits for one acknowledgement too few is found to lose writes',
-  { ...QUIET_KEYS_AND_KILLS, keyspaces: quorums({ w: 1 }) },
+  { ...QUIET_KEYS_AND_KILLS, keyspaces: quorums({ w: 1 }), firstSeed: 7_029 },
   /^lost write/,
 );
 
 finds(
   'a coordinator that waits for one acknowledgement too few is found to serve stale reads',
-  { durability: 'fsync', keyspaces: quorums({ w: 1, r: 2 }) },
+  { firstSeed: 7_012, durability: 'fsync', keyspaces: quorums({ w: 1, r: 2 }) },
   /^stale read/,
 );
 
@@ -216,7 +220,7 @@ finds(
 
 test.serial('the same seeds pass where nothing is broken', async (t) => {
   t.timeout(BUSY_MS);
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + 10; seed++) {
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + byMode(1, 10); seed++) {
     const { violations } = await simulate({ seed, durationMs: DURATION_MS, isElastic: false });
     t.deepEqual(violations, []);
   }

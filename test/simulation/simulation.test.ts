@@ -1,10 +1,12 @@
 import test from 'ava';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { replayCommand } from './replay.js';
 import { type SimulationOptions, simulate } from './simulation.js';
 
-const SEEDS = 240;
+const SEEDS = byMode(12, 240);
 const DURATION_MS = 3_000;
+const LONG_RUN_MS = byMode(20_000, 240_000);
 
 /** Fails with what a reader needs: what was violated, how to replay it, and the last lines. */
 async function violationsOf(options: SimulationOptions): Promise<string | undefined> {
@@ -25,13 +27,13 @@ for (let part = 0; part < 4; part++) {
   });
 }
 
-test.serial('a cluster that runs for four simulated minutes keeps what it promises', async (t) => {
+test.serial(`a cluster that runs for ${LONG_RUN_MS / 1000} simulated seconds keeps what it promises`, async (t) => {
   t.timeout(BUSY_MS);
-  t.is(await violationsOf({ seed: 1, durationMs: 240_000, pace: 1, nodes: 3, durability: 'log' }), undefined);
+  t.is(await violationsOf({ seed: 1, durationMs: LONG_RUN_MS, pace: 1, nodes: 3, durability: 'log' }), undefined);
 });
 
 test.serial('a seed gives the same run again, also beside another one', async (t) => {
-  const seeds = [11, 12, 13];
+  const seeds = byMode([11, 12], [11, 12, 13]);
   const alone = [];
   for (const seed of seeds) alone.push(await simulate({ seed, durationMs: 3_000 }));
   const together = await Promise.all(seeds.map((seed) => simulate({ seed, durationMs: 3_000 })));

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';
@@ -7,7 +8,7 @@ import { judged, simulateStrict } from './strict.js';
 import { StrictClients } from './strict-clients.js';
 import { strictStory } from './strict-stage.js';
 
-const SEEDS = 8;
+const SEEDS = byMode(2, 8);
 const DURATION_MS = 5_000;
 const SECOND_MS = 1_000;
 

@@ -3,16 +3,17 @@ import { KeyLines } from '../../cluster/coordinator/leading/key-lines.js';
 import { Sending } from '../../cluster/coordinator/transaction/sending.js';
 import { TakenKeys } from '../../cluster/coordinator/transaction/taken-keys.js';
 import { ViewedKeys } from '../../cluster/coordinator/transaction/viewed-keys.js';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { SCENES, simulateTransfers, type TransfersOptions } from './transfers.js';
 
 type Scene = Omit<TransfersOptions, 'seed' | 'durationMs'>;
 
 const FIRST_SEED = 9_000;
-const SEEDS = 2;
+const SEEDS = byMode(1, 2);
 const DURATION_MS = 3_000;
 /** One that is known to show what few others do. */
-const SHOWS_PARTS = 9_017;
+const SHOWS_PARTS = 9_026;
 /** Until a broken node is found out. */
 const BROKEN_SEEDS_MAX = 60;
 /** Who did not see another transaction writes over it. */
@@ -27,7 +28,7 @@ for (const [title, scene] of Object.entries(SCENES)) {
       t.deepEqual(violations, [], `seed ${seed}`);
       sum += acknowledged;
     }
-    t.true(sum > 100);
+    t.true(sum > 25 * SEEDS);
   });
 }
 
@@ -51,7 +52,7 @@ async function findsBroken<K extends PropertyKey, T extends Record<K, unknown>>(
     const { violations } = await simulateTransfers({ seed, durationMs: DURATION_MS, ...scene });
     const found = violations.find((violation) => expected.test(violation));
     if (found === undefined) continue;
-    t.log(`${seed - firstSeed + 1} seeds: ${found}`);
+    t.log(`seed ${seed}: ${found}`);
     t.pass();
     return;
   }

@@ -2,13 +2,16 @@ import test from 'ava';
 import { decodeStamp, encodeStamp, STAMP_BYTES } from '../../cluster/coordinator/asking/forward-stamp.js';
 import type { World } from '../../cluster/ports/world.js';
 import type { Peer, ReplyHandler } from '../../cluster/wire/peer.js';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import type { Machine, Tampering } from './machine.js';
 import { ABSENT, type Access, wrongOrders } from './order.js';
 import { simulateRising } from './rising.js';
 
 const FIRST_SEED = 7_000;
-const SEEDS = 12;
+const SEEDS = byMode(2, 12);
+/** The search for the planted fault starts here. */
+const SHOWING_SEED = FIRST_SEED + 36;
 const SEEDS_MAX = 200;
 const DURATION_MS = 5_000;
 const WITHIN_MS = 500;
@@ -63,11 +66,11 @@ test.serial('no read goes back in time while several nodes at once stand still f
 
 test.serial('a write that a second coordinator is given while the first may yet answer is found', async (t) => {
   t.timeout(BUSY_MS);
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS_MAX; seed++) {
+  for (let seed = SHOWING_SEED; seed < SHOWING_SEED + SEEDS_MAX; seed++) {
     const { violations } = await simulateRising({ seed, durationMs: DURATION_MS, tampering: IMPATIENT });
     if (violations.length === 0) continue;
     t.regex(violations[0] ?? '', /^wrong order/);
-    t.log(`${seed - FIRST_SEED + 1} seeds`);
+    t.log(`seed ${seed}`);
     return;
   }
   t.fail('no seed shows it');

@@ -4,6 +4,7 @@ import type { Change } from '../../cluster/coordinator/changes/change.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import { versionFingerprint } from '../../cluster/version/encoded.js';
 import { HybridClock } from '../../cluster/version/hybrid-clock.js';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { Cluster, type Times } from './cluster.js';
 import { FORGETFUL, GENTLE, USUAL } from './draw.js';
@@ -16,7 +17,7 @@ import { Scheduler } from './scheduler.js';
 import { Trace } from './trace.js';
 
 const FIRST_SEED = 8_000;
-const SEEDS = 12;
+const SEEDS = byMode(2, 12);
 /** About one in three hundred shows it. Each change of the timing moves that. */
 const SHOWING_SEED = 8_215;
 const SEEDS_MAX = 2_000;

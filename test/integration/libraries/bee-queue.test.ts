@@ -7,16 +7,13 @@ import test, { type ExecutionContext } from 'ava';
 import Queue from 'bee-queue';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import { READY_MS } from '../processes.js';
-import { startPatientCluster } from './patient-cluster.js';
+import { cluster } from '../shared-cluster.js';
 import { ROUNDS, throughAKill, untilCertain } from './through-a-kill.js';
 
 const VICTIM = 2;
 const DELAY_MS = 300;
 /** How often workers look for jobs whose worker is gone. Theirs must say in half the time that they are not. */
 const STALL_MS = 2000;
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
 
 async function open(t: ExecutionContext, name: string, index: number): Promise<Queue<string>> {
   const redis = { port: cluster.node(index).port };
@@ -26,7 +23,7 @@ async function open(t: ExecutionContext, name: string, index: number): Promise<Q
   return queue.ready();
 }
 
-test.serial('jobs come in their order, and delayed ones after their time', async (t) => {
+test.serial('Bee-Queue: jobs come in their order, and delayed ones after their time', async (t) => {
   const queue = await open(t, 'order', 0);
   const dueMs = Date.now() + DELAY_MS;
   await queue.createJob('late').delayUntil(dueMs).save();
@@ -52,47 +49,50 @@ test.serial('jobs come in their order, and delayed ones after their time', async
   });
 });
 
-test.serial('clients of other nodes hear what becomes of a job, which is tried again if it fails', async (t) => {
-  const [queue, listener, worker] = [
-    await open(t, 'events', 0),
-    await open(t, 'events', 1),
-    await open(t, 'events', 2),
-  ];
-  const heard: string[] = [];
-  listener.on('job progress', (id, progress) => heard.push(`${id} has done ${progress}`));
-  listener.on('job retrying', (id, error) => heard.push(`${id} again: ${error.message}`));
-  listener.on('job failed', (id, error) => heard.push(`${id} failed: ${error.message}`));
-  listener.on('job succeeded', (id, result) => heard.push(`${id} gave ${result}`));
+test.serial(
+  'Bee-Queue: clients of other nodes hear what becomes of a job, which is tried again if it fails',
+  async (t) => {
+    const [queue, listener, worker] = [
+      await open(t, 'events', 0),
+      await open(t, 'events', 1),
+      await open(t, 'events', 2),
+    ];
+    const heard: string[] = [];
+    listener.on('job progress', (id, progress) => heard.push(`${id} has done ${progress}`));
+    listener.on('job retrying', (id, error) => heard.push(`${id} again: ${error.message}`));
+    listener.on('job failed', (id, error) => heard.push(`${id} failed: ${error.message}`));
+    listener.on('job succeeded', (id, result) => heard.push(`${id} gave ${result}`));
 
-  const tries = new Map<string, number>();
-  worker.process(async (job) => {
-    const before = tries.get(job.id) ?? 0;
-    tries.set(job.id, before + 1);
-    await job.reportProgress(before + 1);
-    if (before < 2) throw new Error('not yet');
-    return job.data;
-  });
-  await queue.createJob('x').setId('hard').retries(2).backoff('fixed', 10).save();
-  await waitUntil('it succeeds', READY_MS, () => heard.length === 6 || heard.join());
-  await queue.createJob('y').setId('hopeless').save();
-  await waitUntil('it fails', READY_MS, () => heard.length === 8 || heard.join());
-  t.deepEqual(heard, [
-    'hard has done 1',
-    'hard again: not yet',
-    'hard has done 2',
-    'hard again: not yet',
-    'hard has done 3',
-    'hard gave x',
-    'hopeless has done 1',
-    'hopeless failed: not yet',
-  ]);
-  const [failed] = await listener.getJobs('failed', { size: 10 });
-  t.is(failed?.id, 'hopeless');
-  await listener.removeJob('hopeless');
-  t.is<unknown, null>(await queue.getJob('hopeless'), null);
-});
+    const tries = new Map<string, number>();
+    worker.process(async (job) => {
+      const before = tries.get(job.id) ?? 0;
+      tries.set(job.id, before + 1);
+      await job.reportProgress(before + 1);
+      if (before < 2) throw new Error('not yet');
+      return job.data;
+    });
+    await queue.createJob('x').setId('hard').retries(2).backoff('fixed', 10).save();
+    await waitUntil('it succeeds', READY_MS, () => heard.length === 6 || heard.join());
+    await queue.createJob('y').setId('hopeless').save();
+    await waitUntil('it fails', READY_MS, () => heard.length === 8 || heard.join());
+    t.deepEqual(heard, [
+      'hard has done 1',
+      'hard again: not yet',
+      'hard has done 2',
+      'hard again: not yet',
+      'hard has done 3',
+      'hard gave x',
+      'hopeless has done 1',
+      'hopeless failed: not yet',
+    ]);
+    const [failed] = await listener.getJobs('failed', { size: 10 });
+    t.is(failed?.id, 'hopeless');
+    await listener.removeJob('hopeless');
+    t.is<unknown, null>(await queue.getJob('hopeless'), null);
+  },
+);
 
-test.serial('a job goes on with another worker when its own is killed', async (t) => {
+test.serial('Bee-Queue: a job goes on with another worker when its own is killed', async (t) => {
   const queue = await open(t, 'orphans', 0);
   await queue.createJob('orphan').save();
   const script = fileURLToPath(new URL('./bee-queue-worker.js', import.meta.url));
@@ -113,7 +113,7 @@ test.serial('a job goes on with another worker when its own is killed', async (t
   t.is(done[0], 'orphan');
 });
 
-test.serial('each job is done while a node is killed that no worker uses', async (t) => {
+test.serial('Bee-Queue: each job is done while a node is killed that no worker uses', async (t) => {
   const done = new EventEmitter();
   for (const index of [0, 1]) {
     const worker = await open(t, 'through a kill', index);

@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava';
 import Queue, { type Job, type QueueOptions } from 'bull';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import { READY_MS } from '../processes.js';
-import { startPatientCluster } from './patient-cluster.js';
+import { cluster } from '../shared-cluster.js';
 import { ROUNDS, throughAKill, untilCertain } from './through-a-kill.js';
 
 const VICTIM = 2;
@@ -18,9 +18,6 @@ const AGAIN_MS = 10_000;
 /** How often workers look for jobs whose worker is gone. */
 const CHECK_MS = 200;
 
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
-
 function open(t: ExecutionContext, name: string, index: number, options: QueueOptions = {}): Queue.Queue {
   const settings = { lockDuration: LONG_MS, stalledInterval: CHECK_MS };
   const queue = new Queue(name, { redis: { port: cluster.node(index).port }, settings, ...options });
@@ -28,7 +25,7 @@ function open(t: ExecutionContext, name: string, index: number, options: QueueOp
   return queue;
 }
 
-test.serial('jobs come by priority, then in their order, and delayed ones after their time', async (t) => {
+test.serial('Bull: jobs come by priority, then in their order, and delayed ones after their time', async (t) => {
   const queue = open(t, 'order', 0);
   const late = await queue.add('late', {}, { delay: DELAY_MS });
   for (const priority of [3, 1, 2, 1]) await queue.add(`${priority}`, {}, { priority });
@@ -51,7 +48,7 @@ test.serial('jobs come by priority, then in their order, and delayed ones after 
   t.true(processedOn >= late.timestamp + DELAY_MS);
 });
 
-test.serial('clients of other nodes hear what becomes of a job, which is tried again if it fails', async (t) => {
+test.serial('Bull: clients of other nodes hear what becomes of a job, which is tried again if it fails', async (t) => {
   const [queue, listener] = [open(t, 'events', 0), open(t, 'events', 1)];
   const heard: string[] = [];
   listener.on('global:progress', (_, progress) => heard.push(`progress ${progress}`));
@@ -86,7 +83,7 @@ test.serial('clients of other nodes hear what becomes of a job, which is tried a
   t.deepEqual(await queue.clean(0, 'completed'), [job.id]);
 });
 
-test.serial('jobs repeat, keep to a limit, and stop while their queue is paused', async (t) => {
+test.serial('Bull: jobs repeat, keep to a limit, and stop while their queue is paused', async (t) => {
   const queue = open(t, 'repeated', 0, { limiter: { max: 2, duration: REPEAT_MS } });
   await queue.pause();
   await queue.add('tick', {}, { repeat: { every: REPEAT_MS, limit: 3 } });
@@ -101,7 +98,7 @@ test.serial('jobs repeat, keep to a limit, and stop while their queue is paused'
   t.is(await queue.count(), 0);
 });
 
-test.serial('a job goes on with another worker when its own is killed', async (t) => {
+test.serial('Bull: a job goes on with another worker when its own is killed', async (t) => {
   const queue = open(t, 'orphans', 0);
   const job = await queue.add({ of: 'an orphan' });
   const script = fileURLToPath(new URL('./bull-worker.js', import.meta.url));
@@ -118,7 +115,7 @@ test.serial('a job goes on with another worker when its own is killed', async (t
   t.deepEqual(await job.finished(), { of: 'an orphan' });
 });
 
-test.serial('each job is done while a node is killed that no worker uses', async (t) => {
+test.serial('Bull: each job is done while a node is killed that no worker uses', async (t) => {
   // What a worker can't report as done is done again.
   const settings = { lockDuration: AGAIN_MS, stalledInterval: CHECK_MS, maxStalledCount: 10 };
   const done = new EventEmitter();

@@ -4,23 +4,28 @@ import { type Job, Queue, Worker } from 'bullmq';
 import { infoField } from '../../../scripts/processes/ask.js';
 import type { NodeProcess } from '../../../scripts/processes/node-process.js';
 import { pause, waitUntil } from '../../../scripts/processes/wait.js';
+import { byMode } from '../../run-mode.js';
 import { READY_MS, TestCluster } from '../processes.js';
 import { untilCertain } from './through-a-kill.js';
 
 /** The keys of the first have several leads, those of the second one. */
 const PREFIXES = ['bull', '{bull}'];
 /** So many jobs begin before and after each event. */
-const JOBS = 40;
+const JOBS = byMode(15, 40);
 /** Jobs are added while fewer have not begun. */
-const AHEAD_MAX = 40;
-const JOB_MS = 20;
+const AHEAD_MAX = byMode(15, 40);
+const POLL_MS = 20;
+/** Longer jobs mean less load. */
+const JOB_MS = byMode(400, 20);
 /** After this time a job goes to another worker if its own has lost a link. */
 const AGAIN_MS = 10_000;
 /** Longer than any test, for workers that are to lose no link. */
 const NEVER_MS = 900_000;
 
 /** On a busy machine transfers would give way to the clients for minutes. */
-const cluster = await TestCluster.start({ args: ['--transfer-settle-ms', '6000', '--background-rate-min', '10000'] });
+const FAST_TRANSFERS = ['--transfer-settle-ms', '6000', '--background-rate-min', '10000'];
+const PARTITIONS = byMode(32, 256);
+const cluster = await TestCluster.start({ args: [...FAST_TRANSFERS, '--partitions', `${PARTITIONS}`] });
 test.after.always(() => cluster.close());
 
 test.serial('while a node joins each job runs once, and no client is told an error', async (t) => {
@@ -29,7 +34,7 @@ test.serial('while a node joins each job runs once, and no client is told an err
   jobs.workAt(await cluster.join());
   await waitUntil('all four have their share', NEVER_MS, async () => {
     const held = await Promise.all(cluster.ports.map((port) => infoField(port, 'membership', 'partitions_held')));
-    return held.every((count) => count === '192') || held.join();
+    return held.every((count) => count === `${(3 * PARTITIONS) / 4}`) || held.join();
   });
   await jobs.end();
   t.deepEqual(jobs.errors, []);
@@ -159,7 +164,7 @@ class Jobs {
     const { port } = cluster.node(0);
     while (!this.#isOver) {
       if (this.#added.length - this.#runs.size >= AHEAD_MAX) {
-        await pause(JOB_MS);
+        await pause(POLL_MS);
         continue;
       }
       const name = `job-${this.#added.length}`;

@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava';
 import { FlowProducer, type Processor, Queue, QueueEvents, Worker, type WorkerOptions } from 'bullmq';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import { READY_MS } from '../processes.js';
-import { startPatientCluster } from './patient-cluster.js';
+import { cluster } from '../shared-cluster.js';
 import { ROUNDS, throughAKill, untilCertain } from './through-a-kill.js';
 
 const VICTIM = 2;
@@ -17,9 +17,6 @@ const LONG_MS = 600_000;
 const AGAIN_MS = 10_000;
 /** How often workers look for jobs whose worker is gone. */
 const CHECK_MS = 200;
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
 
 function connectionTo(index: number) {
   return { connection: { port: cluster.node(index).port, maxRetriesPerRequest: null } };
@@ -46,7 +43,7 @@ function work(t: ExecutionContext, name: string, index: number, run: Processor, 
   return worker;
 }
 
-test.serial('jobs come by priority, then in their order, and delayed ones after their time', async (t) => {
+test.serial('BullMQ: jobs come by priority, then in their order, and delayed ones after their time', async (t) => {
   const queue = openQueue(t, 'order', 0);
   const events = await openEvents(t, 'order', 1);
   const late = await queue.add('late', {}, { delay: DELAY_MS });
@@ -71,42 +68,45 @@ test.serial('jobs come by priority, then in their order, and delayed ones after 
   t.true(processedOn >= late.timestamp + DELAY_MS);
 });
 
-test.serial('clients of other nodes hear what becomes of a job, which is tried again if it fails', async (t) => {
-  const queue = openQueue(t, 'events', 0);
-  const events = await openEvents(t, 'events', 1);
-  const heard: string[] = [];
-  events.on('progress', ({ data }) => heard.push(`progress ${String(data)}`));
-  events.on('failed', ({ failedReason }) => heard.push(`failed: ${failedReason}`));
-  events.on('completed', ({ returnvalue }) => heard.push(`completed: ${JSON.stringify(returnvalue)}`));
+test.serial(
+  'BullMQ: clients of other nodes hear what becomes of a job, which is tried again if it fails',
+  async (t) => {
+    const queue = openQueue(t, 'events', 0);
+    const events = await openEvents(t, 'events', 1);
+    const heard: string[] = [];
+    events.on('progress', ({ data }) => heard.push(`progress ${String(data)}`));
+    events.on('failed', ({ failedReason }) => heard.push(`failed: ${failedReason}`));
+    events.on('completed', ({ returnvalue }) => heard.push(`completed: ${JSON.stringify(returnvalue)}`));
 
-  work(t, 'events', 2, async (job) => {
-    await job.updateProgress(job.attemptsMade);
-    await job.log(`try ${job.attemptsMade}`);
-    if (job.attemptsMade < 2) throw new Error('not yet');
-    return job.data;
-  });
-  const job = await queue.add('hard', { of: 'mine' }, { attempts: 3, backoff: { type: 'fixed', delay: 1 } });
-  t.deepEqual(await job.waitUntilFinished(events), { of: 'mine' });
-  t.deepEqual((await queue.getJobLogs(job.id ?? '')).logs, ['try 0', 'try 1', 'try 2']);
-  const hopeless = await queue.add('hopeless', {});
-  await t.throwsAsync(hopeless.waitUntilFinished(events), { message: 'not yet' });
-  await waitUntil('all is heard', READY_MS, () => heard.length === 6 || heard.join());
-  t.deepEqual(heard, [
-    'progress 0',
-    'progress 1',
-    'progress 2',
-    'completed: {"of":"mine"}',
-    'progress 0',
-    'failed: not yet',
-  ]);
-  t.deepEqual(
-    (await queue.getFailed()).map(({ id }) => id),
-    [hopeless.id],
-  );
-  t.deepEqual(await queue.clean(0, 10, 'completed'), [job.id]);
-});
+    work(t, 'events', 2, async (job) => {
+      await job.updateProgress(job.attemptsMade);
+      await job.log(`try ${job.attemptsMade}`);
+      if (job.attemptsMade < 2) throw new Error('not yet');
+      return job.data;
+    });
+    const job = await queue.add('hard', { of: 'mine' }, { attempts: 3, backoff: { type: 'fixed', delay: 1 } });
+    t.deepEqual(await job.waitUntilFinished(events), { of: 'mine' });
+    t.deepEqual((await queue.getJobLogs(job.id ?? '')).logs, ['try 0', 'try 1', 'try 2']);
+    const hopeless = await queue.add('hopeless', {});
+    await t.throwsAsync(hopeless.waitUntilFinished(events), { message: 'not yet' });
+    await waitUntil('all is heard', READY_MS, () => heard.length === 6 || heard.join());
+    t.deepEqual(heard, [
+      'progress 0',
+      'progress 1',
+      'progress 2',
+      'completed: {"of":"mine"}',
+      'progress 0',
+      'failed: not yet',
+    ]);
+    t.deepEqual(
+      (await queue.getFailed()).map(({ id }) => id),
+      [hopeless.id],
+    );
+    t.deepEqual(await queue.clean(0, 10, 'completed'), [job.id]);
+  },
+);
 
-test.serial('jobs repeat, keep to a limit, and stop while their queue is paused', async (t) => {
+test.serial('BullMQ: jobs repeat, keep to a limit, and stop while their queue is paused', async (t) => {
   const queue = openQueue(t, 'repeated', 0);
   await queue.pause();
   await queue.upsertJobScheduler('clock', { every: REPEAT_MS, limit: 3 }, { name: 'tick' });
@@ -122,7 +122,7 @@ test.serial('jobs repeat, keep to a limit, and stop while their queue is paused'
   t.is(await queue.count(), 0);
 });
 
-test.serial('a job waits for those that it is made of, which are in another queue', async (t) => {
+test.serial('BullMQ: a job waits for those that it is made of, which are in another queue', async (t) => {
   const events = await openEvents(t, 'wholes', 0);
   const flows = new FlowProducer(connectionTo(1));
   t.teardown(() => flows.close());
@@ -133,7 +133,7 @@ test.serial('a job waits for those that it is made of, which are in another queu
   t.deepEqual(await job.waitUntilFinished(events), [10, 20, 30]);
 });
 
-test.serial('a job goes on with another worker when its own is killed', async (t) => {
+test.serial('BullMQ: a job goes on with another worker when its own is killed', async (t) => {
   const queue = openQueue(t, 'orphans', 0);
   const events = await openEvents(t, 'orphans', 0);
   const job = await queue.add('orphan', { of: 'an orphan' });
@@ -151,7 +151,7 @@ test.serial('a job goes on with another worker when its own is killed', async (t
   t.deepEqual(await job.waitUntilFinished(events), { of: 'an orphan' });
 });
 
-test.serial('each job is done while a node is killed that no worker uses', async (t) => {
+test.serial('BullMQ: each job is done while a node is killed that no worker uses', async (t) => {
   // What a worker can't report as done is done again.
   const settings = { lockDuration: AGAIN_MS, maxStalledCount: 10, concurrency: 10 };
   const done = new EventEmitter();

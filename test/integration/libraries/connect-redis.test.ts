@@ -4,16 +4,13 @@ import { RedisStore } from 'connect-redis';
 import session from 'express-session';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import { READY_MS } from '../processes.js';
+import { cluster } from '../shared-cluster.js';
 import { connectClient, connectCluster } from './node-redis-clients.js';
-import { startPatientCluster } from './patient-cluster.js';
 import { type SessionApp, startSessionApp, Visitor } from './session-app.js';
 import { throughAKill } from './through-a-kill.js';
 
 const VICTIM = 2;
 const SESSIONS = 250;
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
 
 async function openStore(t: ExecutionContext, index: number, prefix: string): Promise<RedisStore> {
   const client = await connectClient(cluster.node(index).port, (error) => t.fail(error.message));
@@ -27,7 +24,7 @@ async function openApp(t: ExecutionContext, store: RedisStore): Promise<SessionA
   return app;
 }
 
-test.serial('a login is known to the apps at all nodes until the user logs out', async (t) => {
+test.serial('connect-redis: a login is known to the apps at all nodes until the user logs out', async (t) => {
   const stores = await Promise.all(cluster.nodes.map((_, index) => openStore(t, index, 'login:')));
   const apps = await Promise.all(stores.map((store) => openApp(t, store)));
   const [visitor, stranger] = [new Visitor(), new Visitor()];
@@ -44,7 +41,7 @@ test.serial('a login is known to the apps at all nodes until the user logs out',
   t.is(await stores[2]?.length(), 0);
 });
 
-test.serial('a session that is used lives on: a touch sets its time to live again', async (t) => {
+test.serial('connect-redis: a session that is used lives on: a touch sets its time to live again', async (t) => {
   const store = await openStore(t, 0, 'touched:');
   const client = await connectClient(cluster.node(1).port, (error) => t.fail(error.message));
   t.teardown(() => client.destroy());
@@ -60,7 +57,7 @@ test.serial('a session that is used lives on: a touch sets its time to live agai
   t.deepEqual(await visitor.get(`${app.url}/`), [null, null]);
 });
 
-test.serial('all sessions can be listed, read, counted and removed, through any node', async (t) => {
+test.serial('connect-redis: all sessions can be listed, read, counted and removed, through any node', async (t) => {
   const stores = await Promise.all(cluster.nodes.map((_, index) => openStore(t, index, 'all:')));
   const [first, second, third] = stores;
   if (first === undefined || second === undefined || third === undefined) throw new Error('there are three');
@@ -86,7 +83,7 @@ test.serial('all sessions can be listed, read, counted and removed, through any 
   t.is(await other.length(), 1);
 });
 
-test.serial('a cluster client keeps sessions too', async (t) => {
+test.serial('connect-redis: a cluster client keeps sessions too', async (t) => {
   const client = await connectCluster(cluster.ports, (error) => t.fail(error.message));
   t.teardown(() => client.destroy());
   const store = new RedisStore({ client, prefix: '{cluster}:' });
@@ -101,7 +98,7 @@ test.serial('a cluster client keeps sessions too', async (t) => {
   t.deepEqual(await store.ids(), []);
 });
 
-test.serial('sessions are kept while a node is killed and comes back', async (t) => {
+test.serial('connect-redis: sessions are kept while a node is killed and comes back', async (t) => {
   const app = await openApp(t, await openStore(t, 0, 'kept:'));
   await throughAKill(cluster, VICTIM, async (index) => {
     const visitor = new Visitor();

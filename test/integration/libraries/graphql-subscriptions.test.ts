@@ -1,10 +1,7 @@
 /** Subscriptions of GraphQL over graphql-redis-subscriptions. */
 import test, { type ExecutionContext } from 'ava';
 import { RedisPubSub } from 'graphql-redis-subscriptions';
-import { startPatientCluster } from './patient-cluster.js';
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
+import { cluster } from '../shared-cluster.js';
 
 function open(t: ExecutionContext, index: number): RedisPubSub {
   const pubsub = new RedisPubSub({ connection: { host: '127.0.0.1', port: cluster.node(index).port } });
@@ -12,7 +9,7 @@ function open(t: ExecutionContext, index: number): RedisPubSub {
   return pubsub;
 }
 
-test('whoever has subscribed hears what is published through another node', async (t) => {
+test('graphql-subscriptions: whoever has subscribed hears what is published through another node', async (t) => {
   const [first, second] = [open(t, 0), open(t, 1)];
   const heard: unknown[] = [];
   const id = await first.subscribe('comments', (comment) => heard.push(comment));

@@ -3,14 +3,11 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import { READY_MS } from '../processes.js';
+import { cluster } from '../shared-cluster.js';
 import { repliesAre } from './in-order.js';
-import { startPatientCluster } from './patient-cluster.js';
 
 const MANY = 2000;
 const BYTES = Buffer.from([0, 255, 13, 10]);
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
 
 function open(t: ExecutionContext, index: number): Redis {
   const client = new Redis(cluster.node(index).port, '127.0.0.1', { enableAutoPipelining: true });
@@ -19,7 +16,7 @@ function open(t: ExecutionContext, index: number): Redis {
   return client;
 }
 
-test.serial('hashes', async (t) => {
+test.serial('ioredis: hashes', async (t) => {
   const redis = open(t, 0);
   await repliesAre(t, [
     [redis.hset('ada', { name: 'Ada', born: 1815 }), 2],
@@ -48,7 +45,7 @@ test.serial('hashes', async (t) => {
   ]);
 });
 
-test.serial('sets', async (t) => {
+test.serial('ioredis: sets', async (t) => {
   const redis = open(t, 1);
   await repliesAre(t, [
     [redis.sadd('odd', 1, 3, 5, 5), 3],
@@ -79,7 +76,7 @@ test.serial('sets', async (t) => {
   ]);
 });
 
-test.serial('sorted sets', async (t) => {
+test.serial('ioredis: sorted sets', async (t) => {
   const redis = open(t, 2);
   await repliesAre(t, [
     [redis.zadd('board', 10, 'ann', 20, 'bob', 30.5, 'cat'), 3],
@@ -126,7 +123,7 @@ test.serial('sorted sets', async (t) => {
   ]);
 });
 
-test.serial('lists', async (t) => {
+test.serial('ioredis: lists', async (t) => {
   const redis = open(t, 0);
   await repliesAre(t, [
     [redis.rpush('list', 'b', 'c', 'd'), 3],
@@ -155,7 +152,7 @@ test.serial('lists', async (t) => {
   ]);
 });
 
-test.serial('streams of fields and members give each of many, through any node', async (t) => {
+test.serial('ioredis: streams of fields and members give each of many, through any node', async (t) => {
   const names = Array.from({ length: MANY }, (_, index) => `name ${index}`);
   const writer = open(t, 0);
   await writer.hset('many fields', Object.fromEntries(names.map((name) => [name, 'v'])));
@@ -179,7 +176,7 @@ test.serial('streams of fields and members give each of many, through any node',
   }
 });
 
-test.serial('clients that wait at all nodes are served in the order in which they came', async (t) => {
+test.serial('ioredis: clients that wait at all nodes are served in the order in which they came', async (t) => {
   const watchers = [open(t, 0), open(t, 1), open(t, 2)];
   const countWaiting = async (): Promise<number> => {
     const infos = await Promise.all(watchers.map((watcher) => watcher.info('clients')));

@@ -1,14 +1,11 @@
 /** ioredis with what apps switch on: automatic pipelines, a prefix for keys, pipelines by hand and streams of keys. */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis, type RedisOptions } from 'ioredis';
-import { startPatientCluster } from './patient-cluster.js';
+import { cluster } from '../shared-cluster.js';
 import { throughAKill } from './through-a-kill.js';
 
 const VICTIM = 2;
 const MANY = 500;
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
 
 function open(t: ExecutionContext, index: number, options: RedisOptions): Redis {
   const client = new Redis(cluster.node(index).port, '127.0.0.1', options);
@@ -33,29 +30,32 @@ const AUTOMATIC = [
 ];
 
 for (const { name, connect } of AUTOMATIC) {
-  test.serial(`commands of one turn go out as one pipeline to ${name}, and each gets its own reply`, async (t) => {
-    const client = connect(t);
-    const indexes = [...Array(MANY).keys()];
-    const keys = indexes.map((index) => `auto:${name}:${index}`);
-    const key = (index: number): string => keys[index] ?? '';
-    t.deepEqual(
-      await Promise.all(indexes.map((index) => client.set(key(index), index, 'EX', 1000))),
-      indexes.map(() => 'OK'),
-    );
-    t.deepEqual(
-      await Promise.all(indexes.flatMap((index) => [client.get(key(index)), client.incr(key(index))])),
-      indexes.flatMap((index) => [`${index}`, index + 1]),
-    );
-    const [wrong, right] = await Promise.allSettled([client.expire(key(0), 'soon'), client.get(key(1))]);
-    t.is(wrong.status, 'rejected');
-    t.like(right, { status: 'fulfilled', value: '2' });
-    t.deepEqual(
-      await Promise.all(keys.map((one) => client.del(one))),
-      indexes.map(() => 1),
-    );
-  });
+  test.serial(
+    `ioredis: commands of one turn go out as one pipeline to ${name}, and each gets its own reply`,
+    async (t) => {
+      const client = connect(t);
+      const indexes = [...Array(MANY).keys()];
+      const keys = indexes.map((index) => `auto:${name}:${index}`);
+      const key = (index: number): string => keys[index] ?? '';
+      t.deepEqual(
+        await Promise.all(indexes.map((index) => client.set(key(index), index, 'EX', 1000))),
+        indexes.map(() => 'OK'),
+      );
+      t.deepEqual(
+        await Promise.all(indexes.flatMap((index) => [client.get(key(index)), client.incr(key(index))])),
+        indexes.flatMap((index) => [`${index}`, index + 1]),
+      );
+      const [wrong, right] = await Promise.allSettled([client.expire(key(0), 'soon'), client.get(key(1))]);
+      t.is(wrong.status, 'rejected');
+      t.like(right, { status: 'fulfilled', value: '2' });
+      t.deepEqual(
+        await Promise.all(keys.map((one) => client.del(one))),
+        indexes.map(() => 1),
+      );
+    },
+  );
 
-  test.serial(`automatic pipelines to ${name} go on while a node is killed and comes back`, async (t) => {
+  test.serial(`ioredis: automatic pipelines to ${name} go on while a node is killed and comes back`, async (t) => {
     const client = connect(t);
     const round = async (index: number): Promise<void> => {
       const key = `auto:${index}`;
@@ -77,7 +77,7 @@ for (const { name, connect } of AUTOMATIC) {
   });
 }
 
-test.serial('a prefix stands before all keys, and nowhere else', async (t) => {
+test.serial('ioredis: a prefix stands before all keys, and nowhere else', async (t) => {
   const client = open(t, 0, { keyPrefix: 'app:' });
   const bare = open(t, 1, {});
   await client.mset('a', '1', 'b', '2');
@@ -90,7 +90,7 @@ test.serial('a prefix stands before all keys, and nowhere else', async (t) => {
   t.is(await client.del('a', 'b', 'c'), 3);
 });
 
-test.serial('a pipeline without a transaction gives each command its own reply or error', async (t) => {
+test.serial('ioredis: a pipeline without a transaction gives each command its own reply or error', async (t) => {
   const client = open(t, 1, {});
   const replies = await client
     .pipeline()
@@ -108,7 +108,7 @@ test.serial('a pipeline without a transaction gives each command its own reply o
   );
 });
 
-test.serial('a client of the cluster sends a transaction with any keys to one of its nodes', async (t) => {
+test.serial('ioredis: a client of the cluster sends a transaction with any keys to one of its nodes', async (t) => {
   const client = openCluster(t, {});
   const keys = Array.from({ length: MANY }, (_, index) => `any:${index}`);
   await client.mset(Object.fromEntries(keys.map((key) => [key, '1'])));
@@ -126,7 +126,7 @@ test.serial('a client of the cluster sends a transaction with any keys to one of
   ]);
 });
 
-test.serial('a stream of keys gives each key, through any node', async (t) => {
+test.serial('ioredis: a stream of keys gives each key, through any node', async (t) => {
   const keys = Array.from({ length: MANY }, (_, index) => `stream:${index}`);
   const writer = open(t, 0, {});
   await writer.mset(Object.fromEntries(keys.map((key) => [key, 'v'])));

@@ -1,14 +1,11 @@
 /** ioredis's cluster client that reads from the replicas: nodes that do not coordinate a key answer for it all the same. */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster } from 'ioredis';
-import { startPatientCluster } from './patient-cluster.js';
+import { cluster } from '../shared-cluster.js';
 import { throughAKill } from './through-a-kill.js';
 
 const VICTIM = 2;
 const MANY = 100;
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
 
 function open(t: ExecutionContext, scaleReads: 'master' | 'slave' | 'all'): Cluster {
   const client = new Cluster(
@@ -21,7 +18,7 @@ function open(t: ExecutionContext, scaleReads: 'master' | 'slave' | 'all'): Clus
 }
 
 for (const scaleReads of ['slave', 'all'] as const) {
-  test.serial(`reads by scaleReads '${scaleReads}' see what was written before them`, async (t) => {
+  test.serial(`ioredis: reads by scaleReads '${scaleReads}' see what was written before them`, async (t) => {
     const client = open(t, scaleReads);
     for (let index = 0; index < MANY; index++) {
       const key = `${scaleReads}:${index}`;
@@ -35,7 +32,7 @@ for (const scaleReads of ['slave', 'all'] as const) {
     }
   });
 
-  test.serial(`reads by scaleReads '${scaleReads}' go on while a node is killed and comes back`, async (t) => {
+  test.serial(`ioredis: reads by scaleReads '${scaleReads}' go on while a node is killed and comes back`, async (t) => {
     const client = open(t, scaleReads);
     await throughAKill(cluster, VICTIM, async (index) => {
       const key = `kept:${scaleReads}:${index}`;
@@ -46,7 +43,7 @@ for (const scaleReads of ['slave', 'all'] as const) {
   });
 }
 
-test.serial('each node is asked to coordinate some keys, and the others are its replicas', async (t) => {
+test.serial('ioredis: each node is asked to coordinate some keys, and the others are its replicas', async (t) => {
   const client = open(t, 'master');
   await client.ping();
   t.is(client.nodes('master').length, cluster.nodes.length);

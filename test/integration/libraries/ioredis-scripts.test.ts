@@ -1,7 +1,7 @@
 /** Commands that an app defines by a script for ioredis, which sends them in automatic pipelines with others. */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis, type Result } from 'ioredis';
-import { startPatientCluster } from './patient-cluster.js';
+import { cluster } from '../shared-cluster.js';
 
 declare module 'ioredis' {
   interface RedisCommander<Context> {
@@ -26,9 +26,6 @@ const OPTIONS = {
   },
 };
 
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
-
 function open(t: ExecutionContext, index: number): Redis {
   const client = new Redis(cluster.node(index).port, '127.0.0.1', OPTIONS);
   client.on('error', (error: Error) => t.fail(error.message));
@@ -46,7 +43,7 @@ function openCluster(t: ExecutionContext): Cluster {
   return client;
 }
 
-test.serial('each command of a pipeline gets its own reply, defined or not, in its order', async (t) => {
+test.serial('ioredis: each command of a pipeline gets its own reply, defined or not, in its order', async (t) => {
   // Only the first node has been sent the script; the others ask it.
   for (const index of cluster.nodes.keys()) {
     const client = open(t, index);
@@ -67,7 +64,7 @@ test.serial('each command of a pipeline gets its own reply, defined or not, in i
   }
 });
 
-test.serial('a client of the cluster sends a defined command to the node of its keys', async (t) => {
+test.serial('ioredis: a client of the cluster sends a defined command to the node of its keys', async (t) => {
   const client = openCluster(t);
   const tags = Array.from({ length: ACCOUNTS }, (_, index) => `{${index}}`);
   t.deepEqual(
@@ -82,7 +79,7 @@ test.serial('a client of the cluster sends a defined command to the node of its 
   );
 });
 
-test.serial('many clients that pay each other at once through all nodes keep the sum', async (t) => {
+test.serial('ioredis: many clients that pay each other at once through all nodes keep the sum', async (t) => {
   const clients = [open(t, 0), open(t, 1), open(t, 2)];
   const names = Array.from({ length: ACCOUNTS }, (_, index) => `${index}`);
   const nameOf = (index: number): string => `${index % ACCOUNTS}`;

@@ -4,14 +4,11 @@ import test, { type ExecutionContext } from 'ava';
 import { Keyv } from 'keyv';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import { READY_MS } from '../processes.js';
-import { startPatientCluster } from './patient-cluster.js';
+import { cluster } from '../shared-cluster.js';
 import { throughAKill } from './through-a-kill.js';
 
 const VICTIM = 2;
 const MANY = 200;
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
 
 function open(t: ExecutionContext, store: KeyvRedis<unknown>, namespace: string): Keyv {
   const keyv = new Keyv({ store, namespace, useKeyPrefix: false });
@@ -34,7 +31,7 @@ const KINDS = [
 ];
 
 for (const { name, store } of KINDS) {
-  test.serial(`values are set, read, iterated and cleared ${name}`, async (t) => {
+  test.serial(`@keyv/redis: values are set, read, iterated and cleared ${name}`, async (t) => {
     const keyv = open(t, store(), name);
     const other = open(t, ofNode(1), `${name} too`);
     const value = { list: [1, 'two', null], text: 'µ' };
@@ -59,7 +56,7 @@ for (const { name, store } of KINDS) {
     t.is(await other.get('value'), 'kept');
   });
 
-  test.serial(`values expire ${name}`, async (t) => {
+  test.serial(`@keyv/redis: values expire ${name}`, async (t) => {
     const keyv = open(t, store(), name);
     await keyv.set('short', 'v', 500_000);
     t.is(await keyv.get('short'), 'v');
@@ -69,7 +66,7 @@ for (const { name, store } of KINDS) {
   });
 }
 
-test.serial('what @keyv/redis sends as one transaction is done', async (t) => {
+test.serial('@keyv/redis: what @keyv/redis sends as one transaction is done', async (t) => {
   const keyv = new Keyv({ store: ofNode(0), namespace: 'batch', useKeyPrefix: false });
   t.teardown(() => keyv.disconnect());
   const errors: Error[] = [];
@@ -83,7 +80,7 @@ test.serial('what @keyv/redis sends as one transaction is done', async (t) => {
   t.deepEqual(errors, []);
 });
 
-test.serial('values are kept while a node is killed and comes back', async (t) => {
+test.serial('@keyv/redis: values are kept while a node is killed and comes back', async (t) => {
   const keyv = open(t, ofNode(0), 'kept');
   await throughAKill(cluster, VICTIM, async (index) => {
     await keyv.set(`key:${index}`, { index }, 600_000);

@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { Mutex } from 'redis-semaphore';
 import Redlock, { Lock } from 'redlock';
-import { startPatientCluster } from './patient-cluster.js';
+import { cluster } from '../shared-cluster.js';
 
 /** Longer than any test. */
 const LONG_MS = 600_000;
@@ -11,9 +11,6 @@ const SHORT_MS = 50;
 const RETRY_MS = 20;
 const LOCKERS = 6;
 const TURNS = 5;
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
 
 function open(t: ExecutionContext, index: number): Redis {
   const client = new Redis(cluster.node(index % cluster.nodes.length).port, '127.0.0.1');

@@ -5,17 +5,14 @@ import { firstValueFrom, timeout, toArray } from 'rxjs';
 import { ask } from '../../../scripts/processes/ask.js';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import { READY_MS } from '../processes.js';
+import { cluster } from '../shared-cluster.js';
 import { Stock, startStock } from './nestjs-service.js';
-import { startPatientCluster } from './patient-cluster.js';
 
 const VICTIM = 0;
 /** More often than a node that is killed and comes back needs. */
 const RETRIES = { retryAttempts: 100_000, retryDelay: 50 };
 /** After this long a question is asked again. */
 const AGAIN_MS = 1000;
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
 
 function optionsFor(index: number) {
   return { host: '127.0.0.1', port: cluster.node(index).port, ...RETRIES };
@@ -43,7 +40,7 @@ function connect(t: ExecutionContext, index: number): ClientRedis {
   return client as ClientRedis;
 }
 
-test.serial('a service answers a client of another node, with one value, several, or an error', async (t) => {
+test.serial('NestJS: a service answers a client of another node, with one value, several, or an error', async (t) => {
   await serve(t, 0);
   await listen(1);
   const client = connect(t, 1);
@@ -61,7 +58,7 @@ test.serial('a service answers a client of another node, with one value, several
   );
 });
 
-test.serial('an event reaches the services at all nodes', async (t) => {
+test.serial('NestJS: an event reaches the services at all nodes', async (t) => {
   const sold = [await serve(t, 0), await serve(t, 2)];
   await listen(2);
   const client = connect(t, 1);
@@ -73,7 +70,7 @@ test.serial('an event reaches the services at all nodes', async (t) => {
   ]);
 });
 
-test.serial('a service answers again after its node was killed and is back', async (t) => {
+test.serial('NestJS: a service answers again after its node was killed and is back', async (t) => {
   await serve(t, VICTIM);
   const client = connect(t, 1);
   /** Nobody keeps a question that comes while the service has no node. */

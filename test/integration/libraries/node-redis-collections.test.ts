@@ -1,14 +1,11 @@
 /** The methods that node-redis has for hashes, sets, sorted sets and lists. It reads other replies with RESP3 than with RESP2. */
 import test, { type ExecutionContext } from 'ava';
 import { createClient } from 'redis';
+import { cluster } from '../shared-cluster.js';
 import { repliesAre } from './in-order.js';
-import { startPatientCluster } from './patient-cluster.js';
 import { ROUNDS, throughAKill, untilCertain } from './through-a-kill.js';
 
 const VICTIM = 2;
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
 
 async function open(t: ExecutionContext, index: number, RESP: 2 | 3 = 2) {
   const client = createClient({ RESP, socket: { host: '127.0.0.1', port: cluster.node(index).port } });
@@ -22,7 +19,7 @@ for (const protocol of [2, 3] as const) {
   /** Keys of their own for each protocol. */
   const own = (key: string): string => `${key} ${protocol}`;
 
-  test.serial(`hashes, with RESP${protocol}`, async (t) => {
+  test.serial(`node-redis: hashes, with RESP${protocol}`, async (t) => {
     const redis = await open(t, 0, protocol);
     const ada = own('ada');
     await repliesAre(t, [
@@ -49,7 +46,7 @@ for (const protocol of [2, 3] as const) {
     ]);
   });
 
-  test.serial(`sets, with RESP${protocol}`, async (t) => {
+  test.serial(`node-redis: sets, with RESP${protocol}`, async (t) => {
     const redis = await open(t, 1, protocol);
     const [odd, prime, both] = [own('odd'), own('prime'), own('both')];
     await repliesAre(t, [
@@ -77,7 +74,7 @@ for (const protocol of [2, 3] as const) {
     ]);
   });
 
-  test.serial(`sorted sets, with RESP${protocol}`, async (t) => {
+  test.serial(`node-redis: sorted sets, with RESP${protocol}`, async (t) => {
     const redis = await open(t, 2, protocol);
     const [board, others, united, cities] = [own('board'), own('others'), own('united'), own('cities')];
     const [ann, bob] = [
@@ -119,7 +116,7 @@ for (const protocol of [2, 3] as const) {
     ]);
   });
 
-  test.serial(`lists, with RESP${protocol}`, async (t) => {
+  test.serial(`node-redis: lists, with RESP${protocol}`, async (t) => {
     const redis = await open(t, 0, protocol);
     const [list, other] = [own('list'), own('other')];
     await repliesAre(t, [
@@ -147,22 +144,25 @@ for (const protocol of [2, 3] as const) {
   });
 }
 
-test.serial('a shop goes on with carts, orders and best sellers while another node is killed', async (t) => {
-  const redis = await open(t, 0);
-  const other = await open(t, 1);
-  await throughAKill(cluster, VICTIM, async (index) => {
-    const [buyer, cart, buyers, orders] = [`${index}`, `cart:${index}`, `buyers:${index % 7}`, `orders:${index}`];
-    await untilCertain(() => redis.hSet(cart, { milk: 1, bread: 2 }));
-    t.deepEqual({ ...(await other.hGetAll(cart)) }, { milk: '1', bread: '2' });
-    await Promise.all([
-      untilCertain(() => redis.sAdd(buyers, buyer)),
-      untilCertain(() => redis.zAdd('best', { value: buyer, score: index })),
-    ]);
-    t.is(await other.sIsMember(buyers, buyer), 1);
-    t.is(await other.zScore('best', buyer), index);
-    await untilCertain(() => redis.multi().del([cart, orders]).rPush(orders, ['milk', 'bread']).exec());
-    t.deepEqual(await other.lRange(orders, 0, -1), ['milk', 'bread']);
-    t.is(await other.exists(cart), 0);
-  });
-  t.is(await other.zCard('best'), ROUNDS);
-});
+test.serial(
+  'node-redis: a shop goes on with carts, orders and best sellers while another node is killed',
+  async (t) => {
+    const redis = await open(t, 0);
+    const other = await open(t, 1);
+    await throughAKill(cluster, VICTIM, async (index) => {
+      const [buyer, cart, buyers, orders] = [`${index}`, `cart:${index}`, `buyers:${index % 7}`, `orders:${index}`];
+      await untilCertain(() => redis.hSet(cart, { milk: 1, bread: 2 }));
+      t.deepEqual({ ...(await other.hGetAll(cart)) }, { milk: '1', bread: '2' });
+      await Promise.all([
+        untilCertain(() => redis.sAdd(buyers, buyer)),
+        untilCertain(() => redis.zAdd('best', { value: buyer, score: index })),
+      ]);
+      t.is(await other.sIsMember(buyers, buyer), 1);
+      t.is(await other.zScore('best', buyer), index);
+      await untilCertain(() => redis.multi().del([cart, orders]).rPush(orders, ['milk', 'bread']).exec());
+      t.deepEqual(await other.lRange(orders, 0, -1), ['milk', 'bread']);
+      t.is(await other.exists(cart), 0);
+    });
+    t.is(await other.zCard('best'), ROUNDS);
+  },
+);

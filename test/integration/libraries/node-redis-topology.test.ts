@@ -2,10 +2,7 @@
 import net from 'node:net';
 import test from 'ava';
 import { createCluster } from 'redis';
-import { startPatientCluster } from './patient-cluster.js';
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
+import { cluster } from '../shared-cluster.js';
 
 /** A door in front of a node, as a translated address is one. */
 class Door {
@@ -42,31 +39,34 @@ class Door {
   }
 }
 
-test.serial('with nodeAddressMap each node is reached by the address that is mapped to its own', async (t) => {
-  const doors = await Promise.all(cluster.ports.map((port) => Door.before(port)));
-  t.teardown(() => {
-    for (const door of doors) door.close();
-  });
-  const byAddress = new Map(cluster.ports.map((port, at) => [`127.0.0.1:${port}`, doors[at]]));
-  const asked = new Set<string>();
-  const client = createCluster({
-    rootNodes: doors.slice(0, 1).map(({ address }) => ({ socket: address })),
-    nodeAddressMap: (address) => {
-      asked.add(address);
-      return byAddress.get(address)?.address;
-    },
-  });
-  client.on('error', (error: Error) => t.log(error.message));
-  await client.connect();
-  t.teardown(() => client.destroy());
-  const keys = Array.from({ length: 60 }, (_, k) => `mapped:${k}`);
-  for (const key of keys) t.is(await client.set(key, key), 'OK');
-  for (const key of keys) t.is(await client.get(key), key);
-  t.deepEqual([...asked].sort(), [...byAddress.keys()].sort(), 'the addresses of CLUSTER SLOTS');
-  t.true(doors.every(({ entered }) => entered > 0));
-});
+test.serial(
+  'node-redis: with nodeAddressMap each node is reached by the address that is mapped to its own',
+  async (t) => {
+    const doors = await Promise.all(cluster.ports.map((port) => Door.before(port)));
+    t.teardown(() => {
+      for (const door of doors) door.close();
+    });
+    const byAddress = new Map(cluster.ports.map((port, at) => [`127.0.0.1:${port}`, doors[at]]));
+    const asked = new Set<string>();
+    const client = createCluster({
+      rootNodes: doors.slice(0, 1).map(({ address }) => ({ socket: address })),
+      nodeAddressMap: (address) => {
+        asked.add(address);
+        return byAddress.get(address)?.address;
+      },
+    });
+    client.on('error', (error: Error) => t.log(error.message));
+    await client.connect();
+    t.teardown(() => client.destroy());
+    const keys = Array.from({ length: 60 }, (_, k) => `mapped:${k}`);
+    for (const key of keys) t.is(await client.set(key, key), 'OK');
+    for (const key of keys) t.is(await client.get(key), key);
+    t.deepEqual([...asked].sort(), [...byAddress.keys()].sort(), 'the addresses of CLUSTER SLOTS');
+    t.true(doors.every(({ entered }) => entered > 0));
+  },
+);
 
-test.serial('with minimizeConnections a node is connected to with the first command for it', async (t) => {
+test.serial('node-redis: with minimizeConnections a node is connected to with the first command for it', async (t) => {
   const client = createCluster({
     rootNodes: cluster.ports.map((port) => ({ socket: { host: '127.0.0.1', port } })),
     minimizeConnections: true,

@@ -4,16 +4,13 @@ import test from 'ava';
 import { RESP_TYPES, WatchError } from 'redis';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import { READY_MS } from '../processes.js';
+import { cluster } from '../shared-cluster.js';
 import { again, connectClient, connectCluster } from './node-redis-clients.js';
-import { startPatientCluster } from './patient-cluster.js';
 import { throughAKill } from './through-a-kill.js';
 
 const VICTIM = 2;
 const ITERATED = 500;
 const ADDED_EACH = 5;
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
 
 async function openClient(t: { teardown: (run: () => void) => void; fail: (text: string) => void }, index: number) {
   const client = await connectClient(cluster.node(index).port, (error) => t.fail(error.message));
@@ -21,7 +18,7 @@ async function openClient(t: { teardown: (run: () => void) => void; fail: (text:
   return client;
 }
 
-test.serial('a plain client sets, gets, counts, expires and renames', async (t) => {
+test.serial('node-redis: a plain client sets, gets, counts, expires and renames', async (t) => {
   const client = await openClient(t, 0);
   t.is(await client.set('plain:a', 'one', { expiration: { type: 'EX', value: 1000 }, condition: 'NX' }), 'OK');
   t.is(await client.set('plain:a', 'two', { condition: 'NX' }), null);
@@ -41,14 +38,14 @@ test.serial('a plain client sets, gets, counts, expires and renames', async (t) 
   t.is(await client.del(['plain:a', 'plain:b', 'plain:n']), 2);
 });
 
-test.serial('bytes come back as they were', async (t) => {
+test.serial('node-redis: bytes come back as they were', async (t) => {
   const client = (await openClient(t, 1)).withTypeMapping({ [RESP_TYPES.BLOB_STRING]: Buffer });
   const value = randomBytes(10_000);
   await client.set('plain:bytes', value);
   t.deepEqual(await client.get('plain:bytes'), value);
 });
 
-test.serial('a scan through any node gives each of the keys', async (t) => {
+test.serial('node-redis: a scan through any node gives each of the keys', async (t) => {
   const writer = await openClient(t, 0);
   const keys = Array.from({ length: ITERATED }, (_, index) => `iterated:${index}`);
   await Promise.all(keys.map((key) => writer.set(key, 'v')));
@@ -63,7 +60,7 @@ test.serial('a scan through any node gives each of the keys', async (t) => {
   t.is(await writer.unlink(keys), ITERATED);
 });
 
-test.serial('another database has other keys', async (t) => {
+test.serial('node-redis: another database has other keys', async (t) => {
   const client = await openClient(t, 0);
   await client.set('database', 'zero');
   await client.select(1);
@@ -73,7 +70,7 @@ test.serial('another database has other keys', async (t) => {
   t.is(await client.get('database'), 'zero');
 });
 
-test.serial('many commands at once are pipelined and answered in their order', async (t) => {
+test.serial('node-redis: many commands at once are pipelined and answered in their order', async (t) => {
   const client = await openClient(t, 0);
   const replies = await Promise.all(
     Array.from({ length: 1000 }, (_, index) => [client.set('plain:many', `${index}`), client.get('plain:many')]).flat(),
@@ -87,7 +84,7 @@ test.serial('many commands at once are pipelined and answered in their order', a
 });
 
 test.serial(
-  'a transaction runs, unless a watched key was changed by another client through another node',
+  'node-redis: a transaction runs, unless a watched key was changed by another client through another node',
   async (t) => {
     const client = await openClient(t, 0);
     const other = await openClient(t, 1);
@@ -100,31 +97,34 @@ test.serial(
   },
 );
 
-test.serial('of many that watch, read and write the same key through all nodes, none overwrites another', async (t) => {
-  const clients = await Promise.all([0, 1, 2, 0, 1, 2].map((index) => openClient(t, index)));
-  await Promise.all(
-    clients.map(async (client) => {
-      for (let added = 0; added < ADDED_EACH; ) {
-        await client.watch('watched:sum');
-        const sum = Number(await client.get('watched:sum'));
-        try {
-          await client
-            .multi()
-            .set('watched:sum', `${sum + 1}`)
-            .incr('watched:count')
-            .exec();
-          added++;
-        } catch (error) {
-          if (!(error instanceof WatchError)) throw error;
+test.serial(
+  'node-redis: of many that watch, read and write the same key through all nodes, none overwrites another',
+  async (t) => {
+    const clients = await Promise.all([0, 1, 2, 0, 1, 2].map((index) => openClient(t, index)));
+    await Promise.all(
+      clients.map(async (client) => {
+        for (let added = 0; added < ADDED_EACH; ) {
+          await client.watch('watched:sum');
+          const sum = Number(await client.get('watched:sum'));
+          try {
+            await client
+              .multi()
+              .set('watched:sum', `${sum + 1}`)
+              .incr('watched:count')
+              .exec();
+            added++;
+          } catch (error) {
+            if (!(error instanceof WatchError)) throw error;
+          }
         }
-      }
-    }),
-  );
-  const sum = `${clients.length * ADDED_EACH}`;
-  t.deepEqual(await clients[0]?.mGet(['watched:sum', 'watched:count']), [sum, sum]);
-});
+      }),
+    );
+    const sum = `${clients.length * ADDED_EACH}`;
+    t.deepEqual(await clients[0]?.mGet(['watched:sum', 'watched:count']), [sum, sum]);
+  },
+);
 
-test.serial('a plain client goes on while another node is killed and comes back', async (t) => {
+test.serial('node-redis: a plain client goes on while another node is killed and comes back', async (t) => {
   const client = await openClient(t, 0);
   await throughAKill(cluster, VICTIM, async (index) => {
     await client.set(`kept:${index}`, `${index}`, { expiration: { type: 'PX', value: 1_000_000 } });
@@ -134,24 +134,27 @@ test.serial('a plain client goes on while another node is killed and comes back'
   });
 });
 
-test.serial('what is added while a node is killed adds up, but for what nobody knows the end of', async (t) => {
-  const client = await openClient(t, 0);
-  let unknown = 0;
-  let added = 0;
-  await throughAKill(cluster, VICTIM, async () => {
-    try {
-      await client.incr('kept:count');
-      added++;
-    } catch (error) {
-      t.regex(String(error), /INDOUBT .* may still persist/);
-      unknown++;
-    }
-  });
-  const count = Number(await client.get('kept:count'));
-  t.true(count >= added && count <= added + unknown, `${count} of ${added} and perhaps ${unknown}`);
-});
+test.serial(
+  'node-redis: what is added while a node is killed adds up, but for what nobody knows the end of',
+  async (t) => {
+    const client = await openClient(t, 0);
+    let unknown = 0;
+    let added = 0;
+    await throughAKill(cluster, VICTIM, async () => {
+      try {
+        await client.incr('kept:count');
+        added++;
+      } catch (error) {
+        t.regex(String(error), /INDOUBT .* may still persist/);
+        unknown++;
+      }
+    });
+    const count = Number(await client.get('kept:count'));
+    t.true(count >= added && count <= added + unknown, `${count} of ${added} and perhaps ${unknown}`);
+  },
+);
 
-test.serial('a cluster client goes on while a node is killed and comes back', async (t) => {
+test.serial('node-redis: a cluster client goes on while a node is killed and comes back', async (t) => {
   // It tells of the connection that broke.
   const client = await connectCluster(cluster.ports, () => undefined);
   t.teardown(() => client.destroy());

@@ -8,17 +8,14 @@ import { Redis } from 'ioredis';
 import { RedisStore, type SendCommandFn } from 'rate-limit-redis';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import { READY_MS } from '../processes.js';
+import { cluster } from '../shared-cluster.js';
 import { connectClient } from './node-redis-clients.js';
-import { startPatientCluster } from './patient-cluster.js';
 import { throughAKill } from './through-a-kill.js';
 
 const VICTIM = 2;
 const LIMIT = 3;
 const LONG_MS = 600_000;
 const SHORT_MS = 500;
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
 
 function byIoredis(t: ExecutionContext, index: number): SendCommandFn {
   const client = new Redis(cluster.node(index).port, '127.0.0.1');
@@ -65,34 +62,40 @@ async function serve(
   };
 }
 
-test.serial('apps at all nodes count the requests of a user together, by ioredis and node-redis', async (t) => {
-  const visits = [
-    await serve(t, 'together:', byIoredis(t, 0)),
-    await serve(t, 'together:', await byNodeRedis(t, 1)),
-    await serve(t, 'together:', byIoredis(t, 2)),
-  ];
-  const answers: Answer[] = [];
-  for (const visit of [...visits, ...visits]) answers.push(await visit('ada'));
-  const refused = { status: 429, left: 0 };
-  const taken = [2, 1, 0].map((left) => ({ status: 200, left }));
-  t.deepEqual(answers, [...taken, refused, refused, refused]);
-  t.deepEqual(await visits[1]?.('bob'), { status: 200, left: 2 });
-});
+test.serial(
+  'rate-limit-redis: apps at all nodes count the requests of a user together, by ioredis and node-redis',
+  async (t) => {
+    const visits = [
+      await serve(t, 'together:', byIoredis(t, 0)),
+      await serve(t, 'together:', await byNodeRedis(t, 1)),
+      await serve(t, 'together:', byIoredis(t, 2)),
+    ];
+    const answers: Answer[] = [];
+    for (const visit of [...visits, ...visits]) answers.push(await visit('ada'));
+    const refused = { status: 429, left: 0 };
+    const taken = [2, 1, 0].map((left) => ({ status: 200, left }));
+    t.deepEqual(answers, [...taken, refused, refused, refused]);
+    t.deepEqual(await visits[1]?.('bob'), { status: 200, left: 2 });
+  },
+);
 
-test.serial('of many requests at once through all nodes as many are taken as the limit says', async (t) => {
-  const visits = await Promise.all([0, 1, 2].map((index) => serve(t, 'crowd:', byIoredis(t, index))));
-  const answers = await Promise.all(Array.from({ length: 10 }, () => visits.map((visit) => visit('ada'))).flat());
-  t.is(answers.filter(({ status }) => status === 200).length, LIMIT);
-});
+test.serial(
+  'rate-limit-redis: of many requests at once through all nodes as many are taken as the limit says',
+  async (t) => {
+    const visits = await Promise.all([0, 1, 2].map((index) => serve(t, 'crowd:', byIoredis(t, index))));
+    const answers = await Promise.all(Array.from({ length: 10 }, () => visits.map((visit) => visit('ada'))).flat());
+    t.is(answers.filter(({ status }) => status === 200).length, LIMIT);
+  },
+);
 
-test.serial('a user is let in again when the time is over', async (t) => {
+test.serial('rate-limit-redis: a user is let in again when the time is over', async (t) => {
   const visit = await serve(t, 'window:', byIoredis(t, 0), SHORT_MS);
   await waitUntil('the user is refused', READY_MS, async () => (await visit('ada')).status === 429 || 'not yet');
   await waitUntil('the user is let in', READY_MS, async () => (await visit('ada')).status === 200 || 'not yet');
   t.pass();
 });
 
-test.serial('requests are limited while a node is killed and comes back', async (t) => {
+test.serial('rate-limit-redis: requests are limited while a node is killed and comes back', async (t) => {
   const visit = await serve(t, 'kept:', byIoredis(t, 0));
   await throughAKill(cluster, VICTIM, async (index) => {
     const statuses: number[] = [];

@@ -2,8 +2,8 @@
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { RateLimiterRedis, RateLimiterRedisNonAtomic, RateLimiterRes } from 'rate-limiter-flexible';
+import { cluster } from '../shared-cluster.js';
 import { connectClient } from './node-redis-clients.js';
-import { startPatientCluster } from './patient-cluster.js';
 import { throughAKill } from './through-a-kill.js';
 
 const VICTIM = 2;
@@ -11,9 +11,6 @@ const POINTS = 5;
 const DURATION_S = 600;
 /** How many try at once through each node. */
 const CROWD = 20;
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
 
 function openIoredis(t: ExecutionContext, index: number): Redis {
   const client = new Redis(cluster.node(index).port, '127.0.0.1');
@@ -58,36 +55,43 @@ async function limits(t: ExecutionContext, first: RateLimiterRedis, second: Rate
 }
 
 for (const Limiter of [RateLimiterRedis, RateLimiterRedisNonAtomic]) {
-  test.serial(`points are limited through two nodes, by ${Limiter.name} with ioredis`, async (t) => {
-    const { name } = Limiter;
-    await limits(t, forIoredis(openIoredis(t, 0), name, Limiter), forIoredis(openIoredis(t, 1), name, Limiter));
-  });
+  test.serial(
+    `rate-limiter-flexible: points are limited through two nodes, by ${Limiter.name} with ioredis`,
+    async (t) => {
+      const { name } = Limiter;
+      await limits(t, forIoredis(openIoredis(t, 0), name, Limiter), forIoredis(openIoredis(t, 1), name, Limiter));
+    },
+  );
 }
 
-test.serial('many that consume at once through all nodes get the points that there are', async (t) => {
-  const limiters = cluster.nodes.map((_, index) => forIoredis(openIoredis(t, index), 'crowd'));
-  const tries = await Promise.allSettled(
-    Array.from({ length: CROWD }, () => limiters.map((limiter) => limiter.consume('ada'))).flat(),
-  );
-  const left = tries.flatMap((one) => (one.status === 'fulfilled' ? [one.value.remainingPoints] : []));
-  t.deepEqual(left.sort(), [...Array(POINTS).keys()]);
-  for (const one of tries) if (one.status === 'rejected') t.true(one.reason instanceof RateLimiterRes, `${one.reason}`);
-  t.is((await limiters[0]?.get('ada'))?.consumedPoints, tries.length);
-});
+test.serial(
+  'rate-limiter-flexible: many that consume at once through all nodes get the points that there are',
+  async (t) => {
+    const limiters = cluster.nodes.map((_, index) => forIoredis(openIoredis(t, index), 'crowd'));
+    const tries = await Promise.allSettled(
+      Array.from({ length: CROWD }, () => limiters.map((limiter) => limiter.consume('ada'))).flat(),
+    );
+    const left = tries.flatMap((one) => (one.status === 'fulfilled' ? [one.value.remainingPoints] : []));
+    t.deepEqual(left.sort(), [...Array(POINTS).keys()]);
+    for (const one of tries)
+      if (one.status === 'rejected') t.true(one.reason instanceof RateLimiterRes, `${one.reason}`);
+    t.is((await limiters[0]?.get('ada'))?.consumedPoints, tries.length);
+  },
+);
 
-test.serial('points are limited through two nodes, by node-redis', async (t) => {
+test.serial('rate-limiter-flexible: points are limited through two nodes, by node-redis', async (t) => {
   const first = forNodeRedis(await openNodeRedis(t, 0), 'node-redis');
   const second = forNodeRedis(await openNodeRedis(t, 1), 'node-redis');
   await limits(t, first, second);
 });
 
-test.serial('points are limited through two nodes, by ioredis in a cluster of it', async (t) => {
+test.serial('rate-limiter-flexible: points are limited through two nodes, by ioredis in a cluster of it', async (t) => {
   const client = new Redis.Cluster([{ host: '127.0.0.1', port: cluster.node(0).port }]);
   t.teardown(() => client.disconnect());
   await limits(t, forIoredis(client, 'cluster'), forIoredis(openIoredis(t, 1), 'cluster'));
 });
 
-test.serial('points are limited while a node is killed and comes back', async (t) => {
+test.serial('rate-limiter-flexible: points are limited while a node is killed and comes back', async (t) => {
   const own = forIoredis(openIoredis(t, 0), 'kept', RateLimiterRedisNonAtomic);
   await throughAKill(cluster, VICTIM, async (index) => {
     t.is((await own.consume(`user:${index}`, POINTS)).remainingPoints, 0);

@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Client, type Entity, EntityId, type Repository, Schema } from 'redis-om';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import { READY_MS } from '../processes.js';
-import { startPatientCluster } from './patient-cluster.js';
+import { cluster } from '../shared-cluster.js';
 import { throughAKill } from './through-a-kill.js';
 
 const VICTIM = 2;
@@ -30,9 +30,6 @@ const FULL = {
   genres: ['rock', 'metal'],
 };
 
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
-
 async function open(t: ExecutionContext, index: number): Promise<Repository<Entity>> {
   const client = new Client();
   await client.open(`redis://127.0.0.1:${cluster.node(index).port}`);
@@ -40,28 +37,31 @@ async function open(t: ExecutionContext, index: number): Promise<Repository<Enti
   return client.fetchRepository(SONG);
 }
 
-test.serial('an entity that is saved through one node is read, changed, and removed through others', async (t) => {
-  const [first, second, third] = [await open(t, 0), await open(t, 1), await open(t, 2)];
-  const saved = await first.save(FULL);
-  const id = String(saved[EntityId]);
-  t.like(await second.fetch(id), FULL);
-  const { title } = FULL;
-  const changed = { title, seconds: 1, genres: ['rock'] };
-  await second.save(id, changed);
-  t.deepEqual(Object.entries(await third.fetch(id)), Object.entries(changed));
-  const other = await third.save('other', { title: 'x' });
-  t.deepEqual(
-    (await first.fetch([id, 'other', 'missing'])).map((song) => song.title),
-    [title, other.title, undefined],
-  );
-  await third.remove(id, 'other');
-  t.deepEqual(
-    (await first.fetch([id, 'other'])).map((song) => song.title),
-    [undefined, undefined],
-  );
-});
+test.serial(
+  'redis-om: an entity that is saved through one node is read, changed, and removed through others',
+  async (t) => {
+    const [first, second, third] = [await open(t, 0), await open(t, 1), await open(t, 2)];
+    const saved = await first.save(FULL);
+    const id = String(saved[EntityId]);
+    t.like(await second.fetch(id), FULL);
+    const { title } = FULL;
+    const changed = { title, seconds: 1, genres: ['rock'] };
+    await second.save(id, changed);
+    t.deepEqual(Object.entries(await third.fetch(id)), Object.entries(changed));
+    const other = await third.save('other', { title: 'x' });
+    t.deepEqual(
+      (await first.fetch([id, 'other', 'missing'])).map((song) => song.title),
+      [title, other.title, undefined],
+    );
+    await third.remove(id, 'other');
+    t.deepEqual(
+      (await first.fetch([id, 'other'])).map((song) => song.title),
+      [undefined, undefined],
+    );
+  },
+);
 
-test.serial('entities expire', async (t) => {
+test.serial('redis-om: entities expire', async (t) => {
   const [first, second] = [await open(t, 0), await open(t, 1)];
   for (const id of ['soon', 'at', 'never']) await first.save(id, FULL);
   await first.expire('soon', 1);
@@ -73,7 +73,7 @@ test.serial('entities expire', async (t) => {
   t.like(await second.fetch('never'), FULL);
 });
 
-test.serial('who reads an entity while it is saved sees it as it was before or after', async (t) => {
+test.serial('redis-om: who reads an entity while it is saved sees it as it was before or after', async (t) => {
   const [writer, reader] = [await open(t, 0), await open(t, 1)];
   const save = (count: number) => writer.save('busy', { title: `${count}`, seconds: count });
   await save(0);
@@ -92,7 +92,7 @@ test.serial('who reads an entity while it is saved sees it as it was before or a
   await reading;
 });
 
-test.serial('entities are kept while a node is killed and comes back', async (t) => {
+test.serial('redis-om: entities are kept while a node is killed and comes back', async (t) => {
   const [first, second] = [await open(t, 0), await open(t, 1)];
   await throughAKill(cluster, VICTIM, async (index) => {
     const saved = await first.save({ ...FULL, seconds: index });

@@ -9,7 +9,7 @@ import {
   RedlockSemaphore,
   Semaphore,
 } from 'redis-semaphore';
-import { startPatientCluster } from './patient-cluster.js';
+import { cluster } from '../shared-cluster.js';
 import { throughAKill, untilCertain } from './through-a-kill.js';
 
 /** Longer than any test. */
@@ -28,9 +28,6 @@ const PATIENT: LockOptions = {
   refreshInterval: 0,
 };
 const ONCE: LockOptions = { ...PATIENT, acquireAttemptsLimit: 1 };
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
 
 function open(t: ExecutionContext, index: number): Redis {
   const client = new Redis(cluster.node(index % cluster.nodes.length).port, '127.0.0.1');
@@ -70,21 +67,24 @@ const KINDS = [
 ];
 
 for (const { name, holders, make } of KINDS) {
-  test.serial(`a ${name} that is full takes another only after one has let go, through any node`, async (t) => {
-    const tries = Array.from({ length: holders + 3 }, (_, index) => make(open(t, index), name, ONCE));
-    const taken = await Promise.all(tries.map((one) => one.tryAcquire()));
-    t.is(taken.filter((isTaken) => isTaken).length, holders);
+  test.serial(
+    `redis-semaphore: a ${name} that is full takes another only after one has let go, through any node`,
+    async (t) => {
+      const tries = Array.from({ length: holders + 3 }, (_, index) => make(open(t, index), name, ONCE));
+      const taken = await Promise.all(tries.map((one) => one.tryAcquire()));
+      t.is(taken.filter((isTaken) => isTaken).length, holders);
 
-    const late = make(open(t, 1), name, PATIENT);
-    const waiting = late.acquire();
-    t.false(await make(open(t, 2), name, ONCE).tryAcquire());
-    await tries[taken.indexOf(true)]?.release();
-    await waiting;
-    t.true(late.isAcquired);
-    t.false(await make(open(t, 0), name, ONCE).tryAcquire());
-  });
+      const late = make(open(t, 1), name, PATIENT);
+      const waiting = late.acquire();
+      t.false(await make(open(t, 2), name, ONCE).tryAcquire());
+      await tries[taken.indexOf(true)]?.release();
+      await waiting;
+      t.true(late.isAcquired);
+      t.false(await make(open(t, 0), name, ONCE).tryAcquire());
+    },
+  );
 
-  test.serial(`whoever holds a ${name} can hand it over, and nobody else`, async (t) => {
+  test.serial(`redis-semaphore: whoever holds a ${name} can hand it over, and nobody else`, async (t) => {
     const key = `${name} to hand over`;
     const held = make(open(t, 0), key, PATIENT);
     await held.acquire();
@@ -97,7 +97,7 @@ for (const { name, holders, make } of KINDS) {
     t.is(await open(t, 2).exists(`semaphore:${key}`, `mutex:${key}`), 0);
   });
 
-  test.serial(`places in a ${name} are free again after their time`, async (t) => {
+  test.serial(`redis-semaphore: places in a ${name} are free again after their time`, async (t) => {
     const key = `${name} with an end`;
     for (let index = 0; index < 2 * holders; index++) {
       await make(open(t, index), key, { ...PATIENT, lockTimeout: SHORT_MS }).acquire();
@@ -106,19 +106,22 @@ for (const { name, holders, make } of KINDS) {
   });
 }
 
-test.serial('there are never more in a Semaphore than it has places while another node is killed', async (t) => {
-  const clients = [open(t, 0), open(t, 1)];
-  let inside = 0;
-  let most = 0;
-  await throughAKill(cluster, VICTIM, async (index) => {
-    const client = clients[index % clients.length];
-    if (client === undefined) return;
-    const semaphore = new Semaphore(client, 'through a kill', PLACES, { ...PATIENT, lockTimeout: FORGOTTEN_MS });
-    await untilCertain(() => semaphore.acquire());
-    most = Math.max(most, ++inside);
-    await client.incr('entered').catch(() => undefined);
-    inside--;
-    await untilCertain(() => semaphore.release());
-  });
-  t.true(most <= PLACES, `${most} were in it`);
-});
+test.serial(
+  'redis-semaphore: there are never more in a Semaphore than it has places while another node is killed',
+  async (t) => {
+    const clients = [open(t, 0), open(t, 1)];
+    let inside = 0;
+    let most = 0;
+    await throughAKill(cluster, VICTIM, async (index) => {
+      const client = clients[index % clients.length];
+      if (client === undefined) return;
+      const semaphore = new Semaphore(client, 'through a kill', PLACES, { ...PATIENT, lockTimeout: FORGOTTEN_MS });
+      await untilCertain(() => semaphore.acquire());
+      most = Math.max(most, ++inside);
+      await client.incr('entered').catch(() => undefined);
+      inside--;
+      await untilCertain(() => semaphore.release());
+    });
+    t.true(most <= PLACES, `${most} were in it`);
+  },
+);

@@ -7,7 +7,7 @@ import type { Server } from 'socket.io';
 import { ask } from '../../../scripts/processes/ask.js';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import { READY_MS } from '../processes.js';
-import { startPatientCluster } from './patient-cluster.js';
+import { cluster } from '../shared-cluster.js';
 import { joinRoom, type Listener, startSocketServer } from './socket-server.js';
 
 const VICTIM = 0;
@@ -17,15 +17,13 @@ const AWAY_MS = 600_000;
 const BLOCK_MS = 200;
 const PROBE = 'ready?';
 
-const cluster = await startPatientCluster();
-test.after.always(async () => {
+async function untilAdaptersStopReading(): Promise<void> {
   // Adapters read on for up to `BLOCK_MS` after their servers have closed, and would look for lost nodes without end.
   await waitUntil('nobody reads any more', READY_MS, async () => {
     const clients = await Promise.all(cluster.ports.map((port) => ask(port, 'CLIENT', 'LIST')));
     return !clients.join().includes('cmd=xread') || 'somebody does';
   });
-  await cluster.close();
-});
+}
 
 type Client = Redis | Cluster;
 
@@ -62,7 +60,8 @@ async function hears(t: ExecutionContext, { heard }: Listener, expected: readonl
 }
 
 for (const [app, open] of Object.entries({ 'clients of one node': clientOf, 'cluster clients': clusterClientOf })) {
-  test.serial(`servers reach each other's clients, by ${app}`, async (t) => {
+  test.serial(`Socket.IO streams: servers reach each other's clients, by ${app}`, async (t) => {
+    t.teardown(untilAdaptersStopReading);
     if (open === clusterClientOf) {
       await setScope('node');
       t.teardown(() => setScope('auto'));
@@ -103,35 +102,40 @@ async function startBalancer(t: ExecutionContext, target: { server: { port: numb
   return (balancer.address() as AddressInfo).port;
 }
 
-test.serial('a client whose server stops comes back to another, in its room, and hears what it missed', async (t) => {
-  const open = (index: number) => serve(t, 'recovery', clientOf(index));
-  const [first, second, third] = [await open(0), await open(1), await open(2)];
-  const target: Parameters<typeof startBalancer>[1] = { server: first };
-  const listener = await joinRoom(t, await startBalancer(t, target), 'room');
-  const witness = await joinRoom(t, third.port, 'room');
-  for (const one of [listener, witness]) await isHeard(second, one);
-  const { id } = listener.socket;
-  target.server = undefined;
-  await first.close();
-  await waitUntil('its session is kept', READY_MS, async () => {
-    const kept = await ask(cluster.node(1).port, 'KEYS', 'recovery:*');
-    return (Array.isArray(kept) && kept.length === 1) || 'not yet';
-  });
-  second.to('elsewhere').emit('news', 'not for it');
-  second.to('room').emit('news', 'missed');
-  // A server that reads on just when the client comes would tell it twice.
-  await hears(t, witness, ['missed']);
-  target.server = third;
-  await hears(t, listener, ['missed']);
-  t.true(listener.socket.recovered);
-  t.is(listener.socket.id, id);
-  second.to('room').emit('news', 'still there?');
-  await hears(t, listener, ['missed', 'still there?']);
-});
+test.serial(
+  'Socket.IO streams: a client whose server stops comes back to another, in its room, and hears what it missed',
+  async (t) => {
+    t.teardown(untilAdaptersStopReading);
+    const open = (index: number) => serve(t, 'recovery', clientOf(index));
+    const [first, second, third] = [await open(0), await open(1), await open(2)];
+    const target: Parameters<typeof startBalancer>[1] = { server: first };
+    const listener = await joinRoom(t, await startBalancer(t, target), 'room');
+    const witness = await joinRoom(t, third.port, 'room');
+    for (const one of [listener, witness]) await isHeard(second, one);
+    const { id } = listener.socket;
+    target.server = undefined;
+    await first.close();
+    await waitUntil('its session is kept', READY_MS, async () => {
+      const kept = await ask(cluster.node(1).port, 'KEYS', 'recovery:*');
+      return (Array.isArray(kept) && kept.length === 1) || 'not yet';
+    });
+    second.to('elsewhere').emit('news', 'not for it');
+    second.to('room').emit('news', 'missed');
+    // A server that reads on just when the client comes would tell it twice.
+    await hears(t, witness, ['missed']);
+    target.server = third;
+    await hears(t, listener, ['missed']);
+    t.true(listener.socket.recovered);
+    t.is(listener.socket.id, id);
+    second.to('room').emit('news', 'still there?');
+    await hears(t, listener, ['missed', 'still there?']);
+  },
+);
 
 test.serial(
-  'what is emitted while the node of a server is dead reaches its clients when the node is back',
+  'Socket.IO streams: what is emitted while the node of a server is dead reaches its clients when the node is back',
   async (t) => {
+    t.teardown(untilAdaptersStopReading);
     const [first, second] = [await serve(t, 'kill', clientOf(VICTIM)), await serve(t, 'kill', clientOf(1))];
     const listener = await joinRoom(t, first.port, 'room');
     await isHeard(second, listener);

@@ -4,13 +4,10 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import { READY_MS } from '../processes.js';
-import { startPatientCluster } from './patient-cluster.js';
+import { cluster } from '../shared-cluster.js';
 import { joinRoom, startSocketServer } from './socket-server.js';
 
 const VICTIM = 0;
-
-const cluster = await startPatientCluster();
-test.after.always(() => cluster.close());
 
 function connect(t: ExecutionContext, index: number): Redis {
   const client = new Redis({ port: cluster.node(index).port });
@@ -29,7 +26,7 @@ function serve(t: ExecutionContext, index: number, isSharded: boolean) {
 
 for (const isSharded of [false, true]) {
   const channels = isSharded ? 'shard channels' : 'channels';
-  test.serial(`clients of all servers hear what one of them emits, over ${channels}`, async (t) => {
+  test.serial(`Socket.IO: clients of all servers hear what one of them emits, over ${channels}`, async (t) => {
     const servers = await Promise.all([0, 1, 2].map((index) => serve(t, index, isSharded)));
     const clients = await Promise.all(servers.map(({ port }) => joinRoom(t, port, 'room')));
     const outside = await joinRoom(t, servers[1]?.port ?? 0, 'another room');
@@ -48,7 +45,7 @@ for (const isSharded of [false, true]) {
   });
 }
 
-test.serial('clients hear of each other again after a node was killed and is back', async (t) => {
+test.serial('Socket.IO: clients hear of each other again after a node was killed and is back', async (t) => {
   const [first, second] = await Promise.all([serve(t, VICTIM, false), serve(t, 1, false)]);
   const { heard } = await joinRoom(t, first.port, 'room');
   /** Emits until one is heard: what is emitted while nobody listens is lost, as with Redis. */

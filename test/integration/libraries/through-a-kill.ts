@@ -1,13 +1,14 @@
+import { byMode } from '../../run-mode.js';
 import type { TestCluster } from '../processes.js';
 
 /** Rounds that pass before the node is killed, and before it is started again. */
-const KILL_AFTER = 50;
-const REVIVE_AFTER = 150;
-export const ROUNDS = 300;
+const KILL_AFTER = byMode(20, 50);
+const REVIVE_AFTER = byMode(60, 150);
+export const ROUNDS = byMode(100, 300);
 const LANES = 10;
 
 /**
- * Runs `round` 300 times, ten at a time, with the numbers from 0. One node of the cluster is killed on the way and started again. The first
+ * Runs `round` `ROUNDS` times, ten at a time, with the numbers from 0. One node of the cluster is killed on the way and started again. The first
  * round that rejects ends it all.
  */
 export async function throughAKill(

@@ -2,6 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { firstPlace, outerPlace, placeBetween, placesWithin } from '../../../server/collections/places.js';
 import { Ranked } from '../../../server/collections/ranked.js';
+import { byMode } from '../../run-mode.js';
 
 test('items are found by their rank, whatever comes and goes', (t) => {
   const step = fc.record({ rank: fc.nat(5_000), inserts: fc.boolean(), item: fc.nat() });
@@ -25,7 +26,7 @@ test('items are found by their rank, whatever comes and goes', (t) => {
       t.deepEqual([...ranked.from(middle)], model.slice(middle));
       t.deepEqual([...ranked.from(middle, true)], model.slice(0, middle + 1).reverse());
     }),
-    { numRuns: 60 },
+    { numRuns: byMode(15, 60) },
   );
 });
 

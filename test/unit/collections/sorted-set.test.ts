@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { Writing } from '../../../server/collections/key-type.js';
 import { inOrderOfScores, type Member, SortedSet } from '../../../server/collections/sorted-set.js';
 import { workNow } from '../../../server/collections/work.js';
+import { byMode } from '../../run-mode.js';
 import { heapBytes } from '../heap-bytes.js';
 
 const DOT = { actor: '0011223344556677', counter: 1 } as ReturnType<ConstructorParameters<typeof Writing>[0]>;
@@ -57,7 +58,7 @@ test('ranks, scores and members agree after any changes', (t) => {
       expected.filter(({ score }) => score < 10).length,
     );
   });
-  t.notThrows(() => fc.assert(run, { numRuns: 20 }));
+  t.notThrows(() => fc.assert(run, { numRuns: byMode(5, 20) }));
 });
 
 test('a set whose order is known is written in that order', (t) => {

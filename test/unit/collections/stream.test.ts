@@ -8,6 +8,7 @@ import { Stream } from '../../../server/collections/stream.js';
 import type { Group } from '../../../server/collections/stream-group.js';
 import { idOf } from '../../../server/collections/stream-id.js';
 import { entryId } from '../../../server/collections/stream-parts.js';
+import { byMode } from '../../run-mode.js';
 
 let counter = 1_000;
 
@@ -134,7 +135,7 @@ test('a stream that gets its elements some at a time, or as others write them, i
       }
       t.deepEqual(shown(filled), shown(opened(elements, '2')));
     }),
-    { numRuns: 300 },
+    { numRuns: byMode(75, 300) },
   );
 });
 
@@ -188,5 +189,5 @@ test('a node that follows what others add, read and delete finds the same entrie
       t.is(newTo(follower), newTo(opened(lead.elements(), 'd')));
     }
   });
-  t.notThrows(() => fc.assert(run, { seed: 7 }));
+  t.notThrows(() => fc.assert(run));
 });

@@ -2,6 +2,7 @@
 import test from 'ava';
 import fc from 'fast-check';
 import type { ActorId } from '../../../cluster/version/actor.js';
+import { byMode } from '../../run-mode.js';
 import { meet, Side } from './side.js';
 
 function twoSides(...before: readonly string[]): readonly [Side, Side] {
@@ -123,6 +124,6 @@ test('a group misses no entry, whoever adds, reads, deletes and meets in whateve
       );
       t.deepEqual(read(sides[0]), []);
     }),
-    { numRuns: 300 },
+    { numRuns: byMode(75, 300) },
   );
 });

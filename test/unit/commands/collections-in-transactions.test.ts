@@ -9,12 +9,13 @@ import { LentCollection } from '../../../cluster/coordinator/collections/lent-co
 import { newestKind } from '../../../cluster/version/encoded.js';
 import { LARGE } from '../../../cluster/version/kinds.js';
 import { waitUntil } from '../../../scripts/processes/wait.js';
+import { byMode, SEED } from '../../run-mode.js';
 import { Prng } from '../../simulation/prng.js';
 import { LiveServer, type RawClient } from './live-server.js';
 
 /** How many elements there are at first: each has a row of its own, or all are in one. */
 const SIZES = { large: 600, small: 20 } as const;
-const ROUNDS = 150;
+const ROUNDS = byMode(30, 150);
 const TOGETHER_MAX = 4;
 
 interface Kind {
@@ -91,7 +92,7 @@ for (const { name, kind, size, elements } of cases) {
     const { fill, show } = kind;
     const operations = size === 'large' ? kind.operations : [...kind.operations, ...kind.operations, ...ANY_KIND];
     const words = Array.from({ length: elements }, (_, at) => at);
-    const random = new Prng(7);
+    const random = new Prng(SEED);
     const clients = await Promise.all(cluster.map((server) => server.connect()));
     const client = (): RawClient => clients[random.below(clients.length)] as RawClient;
     const [plain, within] = [`plain:${size}:${name}`, `moved:${size}:${name}`];

@@ -1,8 +1,9 @@
 /** What clients put in place of a collection, while other commands still work on it. */
 import test from 'ava';
+import { byMode } from '../../run-mode.js';
 import { LiveServer, type RawClient } from './live-server.js';
 
-const ROUNDS = 12;
+const ROUNDS = byMode(2, 12);
 const MEMBERS = 6_000;
 
 const cluster = await LiveServer.startCluster(3, { n: 3, r: 3, w: 3 });
@@ -20,7 +21,7 @@ async function clients(): Promise<[RawClient, RawClient, RawClient]> {
 
 test.serial('a string that replaces a collection which has just become large stays', async (t) => {
   const [one, other, third] = await clients();
-  for (let round = 0; round < 20 * ROUNDS; round++) {
+  for (let round = 0; round < byMode(15, 240); round++) {
     await one.ask(`SADD grown${round} ${members(513)}`);
     await other.ask(`SET grown${round} v`);
     t.is(await third.ask(`GET grown${round}`), '$1\r\nv\r\n');

@@ -1,8 +1,9 @@
 import test from 'ava';
+import { byMode } from '../../run-mode.js';
 import { bulk, LiveServer } from './live-server.js';
 
-const OPEN_MAX = 1_000;
-const MANY = 1_200;
+const OPEN_MAX = byMode(200, 1_000);
+const MANY = byMode(240, 1_200);
 const TOO_MANY = /^-ERR this key has too many elements for the memory of its node: .*\r\n$/;
 const FULL = /^-OOM this key has too many elements for the memory of its node: /;
 

@@ -12,7 +12,7 @@ test('any bytes come back from how they are shown, and nothing invisible is show
   t.notThrows(() =>
     fc.assert(
       fc.property(anyBytes, (bytes) => unescaped(escaped(bytes)) === bytes && !/\p{Cc}/u.test(escaped(bytes))),
-      { seed: 1, numRuns: 2000 },
+      { numRuns: 2000 },
     ),
   );
 });

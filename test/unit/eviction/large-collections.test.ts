@@ -1,5 +1,6 @@
 import test from 'ava';
 import { waitUntil } from '../../../scripts/processes/wait.js';
+import { byMode } from '../../run-mode.js';
 import { LiveServer } from '../commands/live-server.js';
 
 const MIB = 1024 * 1024;
@@ -46,7 +47,7 @@ for (const [name, nodes, add] of [
       t.teardown(() => Promise.all(cluster.map((live) => live.stop())).then(() => undefined));
       const clients = await Promise.all(cluster.map((live) => live.connect()));
       let mostBytes = 0;
-      for (let i = 0; i < 2_000; i++) {
+      for (let i = 0; i < byMode(1_000, 2_000); i++) {
         t.notRegex(await clients[i % nodes].ask(add(i)), /^-/);
         if (i % 50 === 0) t.is(await clients[0].ask('SET other 1'), '+OK\r\n');
         mostBytes = Math.max(mostBytes, ...cluster.map(({ server }) => server.node.replica.space.bytes));
@@ -75,7 +76,7 @@ test.serial('a cache that makes and deletes long sets keeps its other keys, and 
   t.teardown(() => live.stop());
   const client = await live.connect();
   for (let i = 0; i < STRINGS; i++) await client.ask(`SET key:${i} value`);
-  for (let from = 0; from < 60_000; from += 1_000) {
+  for (let from = 0; from < byMode(30_000, 60_000); from += 1_000) {
     t.is(await client.ask(`SADD set ${members(from, 1_000)}`), ':1000\r\n');
     if (from % 15_000 === 14_000) t.is(await client.ask('DEL set'), ':1\r\n');
   }

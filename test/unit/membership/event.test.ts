@@ -2,6 +2,7 @@ import test from 'ava';
 import * as fc from 'fast-check';
 import { makeEvent, readEvent } from '../../../cluster/membership/event.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
+import { byMode } from '../../run-mode.js';
 import { histories } from './histories.js';
 
 const A = 'aa'.repeat(20) as NodeId;
@@ -40,7 +41,7 @@ test('what was written is read again, and what is cut anywhere is refused', (t) 
         t.is(typeof readEvent(Buffer.concat([event.bytes, Buffer.of(0)])), 'string');
       }
     }),
-    { numRuns: 20 },
+    { numRuns: byMode(5, 20) },
   );
 });
 

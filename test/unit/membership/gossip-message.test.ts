@@ -2,6 +2,7 @@ import test from 'ava';
 import * as fc from 'fast-check';
 import { decodeGossip, encodeGossip, type GossipMessage } from '../../../cluster/membership/gossip-message.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
+import { byMode } from '../../run-mode.js';
 
 const bytesOf = (length: number) => fc.uint8Array({ minLength: length, maxLength: length }).map((b) => Buffer.from(b));
 const some = fc.uint8Array({ maxLength: 40 }).map((b) => Buffer.from(b));
@@ -44,7 +45,7 @@ test('a gossip message is read as it was written, and refused where it is cut or
       }
       t.is(typeof decodeGossip(Buffer.concat([bytes, Buffer.of(0)])), 'string');
     }),
-    { numRuns: 60 },
+    { numRuns: byMode(15, 60) },
   );
 });
 

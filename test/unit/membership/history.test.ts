@@ -2,6 +2,7 @@ import test from 'ava';
 import * as fc from 'fast-check';
 import type { EventContent } from '../../../cluster/membership/event.js';
 import { Fold } from '../../../cluster/membership/fold.js';
+import { byMode } from '../../run-mode.js';
 import {
   agreementOf,
   eventsOf,
@@ -32,7 +33,7 @@ test('the union of histories is commutative, associative and idempotent', (t) =>
       t.deepEqual(agreementOf(knowing(b, knowing(c, a).history.events)), all);
       t.deepEqual(agreementOf(knowing(a, a, b, c, b, a)), all);
     }),
-    { numRuns: 60 },
+    { numRuns: byMode(15, 60) },
   );
 });
 
@@ -48,7 +49,7 @@ test('in whatever order events come, the ring is that of the whole history folde
       t.deepEqual(knowledge.ring().owners, owners);
       for (const [id, { state }] of standings) t.is(knowledge.stateOf(id), state);
     }),
-    { numRuns: 100 },
+    { numRuns: byMode(25, 100) },
   );
 });
 

@@ -8,6 +8,7 @@ import {
   peerListFault,
   StaticMembership,
 } from '../../../cluster/membership/static-membership.js';
+import { byMode } from '../../run-mode.js';
 
 const THREE: readonly ListedNode[] = [1, 2, 3].map((k) => ({ host: '127.0.0.1', port: 7000 + k, peerPort: 17000 + k }));
 
@@ -75,7 +76,7 @@ test('every node makes the same members and the same ring of its list', (t) => {
       t.deepEqual(one.ring().owners, two.ring().owners);
       return one.self.port === self.port && one.members().includes(one.self);
     }),
-    { numRuns: 20 },
+    { numRuns: byMode(5, 20) },
   );
 });
 

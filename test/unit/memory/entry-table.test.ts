@@ -4,6 +4,7 @@ import type { Entry } from '../../../cluster/memory/entry.js';
 import { EntryTable } from '../../../cluster/memory/entry-table.js';
 import { ENTRY_BLOCK_SHIFT, SLAB_BYTES } from '../../../cluster/memory/limits.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
+import { byMode } from '../../run-mode.js';
 import { addressAt } from '../address-at.js';
 
 const PARTITION = 7 as Partition;
@@ -46,7 +47,7 @@ test('an entry has its key and its latest record, whatever becomes of the others
         t.true(record === undefined ? !entry.hasRecord : entry.record?.equals(record));
       }
     }),
-    { numRuns: 30 },
+    { numRuns: byMode(7, 30) },
   );
 });
 

@@ -5,6 +5,7 @@ import { EntryTable, NO_ENTRY } from '../../../cluster/memory/entry-table.js';
 import { KeyHash } from '../../../cluster/memory/key-hash.js';
 import { KeyIndex } from '../../../cluster/memory/key-index.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
+import { byMode } from '../../run-mode.js';
 import { addressAt } from '../address-at.js';
 
 const PARTITION = 0 as Partition;
@@ -35,7 +36,7 @@ test('the index finds what a map finds, whatever comes and goes', (t) => {
       t.is(index.size, model.size);
       for (const entry of model.values()) t.is(index.get(addressAt(0, entry.db, entry.key)), entry.id);
     }),
-    { numRuns: 20 },
+    { numRuns: byMode(5, 20) },
   );
 });
 

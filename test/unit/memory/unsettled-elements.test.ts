@@ -5,6 +5,7 @@ import { UnsettledElements } from '../../../cluster/memory/unsettled-elements.js
 import { BUFFER, LOG } from '../../../cluster/memory/waiters.js';
 import { Address, compareMarks } from '../../../cluster/ring/address.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
+import { byMode } from '../../run-mode.js';
 import { heapBytes } from '../heap-bytes.js';
 
 const PARTITION = 7 as Partition;
@@ -48,7 +49,7 @@ test('elements are found in the order of their rows, in both directions, whateve
       t.deepEqual([...elements.between(from, to, false)], expected);
       t.deepEqual([...elements.between(from, to, true)], expected.reverse());
     }),
-    { numRuns: 60 },
+    { numRuns: byMode(15, 60) },
   );
 });
 

@@ -6,6 +6,7 @@ import { PackedMap } from '../../../cluster/packed/packed-map.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import type { Element } from '../../../cluster/version/collection.js';
 import { added } from '../../../cluster/version/sums.js';
+import { byMode } from '../../run-mode.js';
 
 const keyOfValue = (value: Buffer): number => value[0] ?? -1;
 const nameOf = (number: number): string =>
@@ -78,7 +79,7 @@ for (const [order, keyOfName] of [
         t.is(packed.byValue.rank, byValue.filter(({ value }) => keyOfValue(value) < 3).length);
       }
     });
-    t.notThrows(() => fc.assert(run, { seed: 41, numRuns: 25 }));
+    t.notThrows(() => fc.assert(run, { numRuns: byMode(6, 25) }));
   });
 }
 

@@ -10,6 +10,7 @@ import {
 } from '../../../cluster/reaping/reap-question.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { MalformedFields } from '../../../cluster/wire/byte-fields.js';
+import { byMode } from '../../run-mode.js';
 import { addressAt } from '../address-at.js';
 
 const anyKey = fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
@@ -32,7 +33,7 @@ test('a question is read as it was written; cut or longer it is malformed', (t) 
       }
       t.throws(() => decodeReapQuestion(Buffer.concat([body, Buffer.of(0)])), { instanceOf: MalformedFields });
     }),
-    { numRuns: 30 },
+    { numRuns: byMode(7, 30) },
   );
 });
 

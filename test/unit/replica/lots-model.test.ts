@@ -14,6 +14,7 @@ import type { MemoryDisk } from '../../../cluster/storage/memory-store.js';
 import { decodeObject } from '../../../cluster/version/codec.js';
 import { joinBytes } from '../../../cluster/version/encoded.js';
 import { hasSeen } from '../../../cluster/version/object.js';
+import { byMode } from '../../run-mode.js';
 import { STRICT_ROW } from '../../simulation/small-cluster.js';
 import { addressAt } from '../address-at.js';
 import { ManualWorld } from '../storage/manual-world.js';
@@ -181,5 +182,5 @@ test('whatever meets a lot, nothing that was acknowledged is lost, and all is co
     const stored = run.acknowledged(BUFFER);
     assertIncludes(await next.rows(), stored, stored.length === run.writes.length);
   });
-  await t.notThrowsAsync(fc.assert(holds, { seed: 1, numRuns: 60 }));
+  await t.notThrowsAsync(fc.assert(holds, { numRuns: byMode(15, 60) }));
 });

@@ -9,6 +9,7 @@ import type { ActorId } from '../../../cluster/version/actor.js';
 import { decodeObject, encodeObject } from '../../../cluster/version/codec.js';
 import { versionFingerprint } from '../../../cluster/version/encoded.js';
 import { type Dot, hasSeen, join } from '../../../cluster/version/object.js';
+import { byMode } from '../../run-mode.js';
 import { addressAt } from '../address-at.js';
 import { ManualWorld } from '../storage/manual-world.js';
 import {
@@ -283,7 +284,7 @@ for (const [name, memoryBytesMax] of [
         for (const operation of list) await run.do(operation);
         await run.check();
       }),
-      { numRuns: 300 },
+      { numRuns: byMode(75, 300) },
     );
     t.pass();
   });
@@ -313,7 +314,7 @@ test('a scan of all partitions shows what is in memory and in the store, once', 
       }
       t.deepEqual([...rows].sort(), [...run.expected].sort());
     }),
-    { numRuns: 60 },
+    { numRuns: byMode(15, 60) },
   );
 });
 

@@ -4,6 +4,7 @@ import { MerkleForest } from '../../../cluster/anti-entropy/merkle-forest.js';
 import { Keyspaces } from '../../../cluster/keyspaces/keyspaces.js';
 import { BUFFER, LOG } from '../../../cluster/replica/replica.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
+import { byMode } from '../../run-mode.js';
 import { ManualWorld } from '../storage/manual-world.js';
 import { OpenedReplica, objectOf, PARTITIONS } from './opened-replica.js';
 
@@ -138,7 +139,7 @@ test('writes during the warm-up are counted once, and never overwritten by what 
       }
       await opened.stop();
     }),
-    { numRuns: 60 },
+    { numRuns: byMode(15, 60) },
   );
 });
 

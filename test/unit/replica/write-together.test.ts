@@ -4,6 +4,7 @@ import { BUFFER, type Durability, FSYNC, LOG } from '../../../cluster/replica/re
 import { whenKnown } from '../../../cluster/replica/when-known.js';
 import { decodeObject } from '../../../cluster/version/codec.js';
 import { type Dot, hasSeen } from '../../../cluster/version/object.js';
+import { byMode } from '../../run-mode.js';
 import { viewOf } from '../../simulation/disk-view.js';
 import { addressAt } from '../address-at.js';
 import { ManualWorld } from '../storage/manual-world.js';
@@ -95,7 +96,7 @@ test('whenever a node is killed, its disk has all rows that were written togethe
         if (record === undefined || !hasSeen(decodeObject(record).clock, dot)) throw new Error(`${key} was lost`);
       }
     }),
-    { numRuns: 150 },
+    { numRuns: byMode(37, 150) },
   );
   t.pass();
 });

@@ -2,6 +2,7 @@ import test from 'ava';
 import * as fc from 'fast-check';
 import { claim } from '../../../cluster/ring/claim.js';
 import type { RingNode } from '../../../cluster/ring/ring.js';
+import { byMode } from '../../run-mode.js';
 import {
   leastMoves,
   membershipsOf,
@@ -15,7 +16,7 @@ import {
 
 const PARTITIONS = 256;
 const N = 3;
-const RUNS = { numRuns: 40 };
+const RUNS = { numRuns: byMode(10, 40) };
 
 test('a node alone holds every token', (t) => {
   const [node] = nodesOnOneHost(1);

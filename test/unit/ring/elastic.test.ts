@@ -2,11 +2,12 @@
 import test from 'ava';
 import * as fc from 'fast-check';
 import type { RingNode } from '../../../cluster/ring/ring.js';
+import { byMode } from '../../run-mode.js';
 import { leastMovesByWeight, movesBetween, primariesOf, tokensOf } from './claims.js';
 import { play, sequences } from './sequences.js';
 
 const PARTITIONS = 256;
-const RUNS = { numRuns: 40 };
+const RUNS = { numRuns: byMode(10, 40) };
 const N_MAX = 5;
 
 function kindsOf(nodes: readonly RingNode[], kind: 'id' | 'host' | 'zone'): number {
@@ -55,7 +56,7 @@ test('the first N nodes, N from 1 to 5, are on as many hosts and in as many zone
         }
       }
     }),
-    { numRuns: 25 },
+    { numRuns: byMode(6, 25) },
   );
 });
 
@@ -81,7 +82,7 @@ test('all nodes come to the same ring, in whatever order they know the nodes', (
         t.deepEqual(reversed[at]?.owners, owners);
       }
     }),
-    { numRuns: 20 },
+    { numRuns: byMode(5, 20) },
   );
 });
 
@@ -105,6 +106,6 @@ test('an heir of the same weight, host and zone has the tokens of the node that 
         last.owners.map((owner) => (owner === old.id ? heir?.id : owner)),
       );
     }),
-    { numRuns: 20 },
+    { numRuns: byMode(5, 20) },
   );
 });

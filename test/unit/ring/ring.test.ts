@@ -3,6 +3,7 @@ import * as fc from 'fast-check';
 import { claim } from '../../../cluster/ring/claim.js';
 import { type NodeId, Ring } from '../../../cluster/ring/ring.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
+import { byMode } from '../../run-mode.js';
 import { nodeCounts, nodeNamed, nodesOnOneHost } from './claims.js';
 
 const at = (partition: number) => partition as Partition;
@@ -20,7 +21,7 @@ test('a preference list has every node once and begins with the holder of the to
         t.is(new Set(list).size, count);
       }
     }),
-    { numRuns: 30 },
+    { numRuns: byMode(7, 30) },
   );
 });
 
@@ -70,7 +71,7 @@ test('the beginning of a list is the same whether the whole is known or not', (t
         t.deepEqual(one.firstOf(partition, n), whole);
       }
     }),
-    { numRuns: 60 },
+    { numRuns: byMode(15, 60) },
   );
 });
 

@@ -2,6 +2,7 @@ import test from 'ava';
 import * as fc from 'fast-check';
 import type { RingNode } from '../../../cluster/ring/ring.js';
 import { Spread } from '../../../cluster/ring/spread.js';
+import { byMode } from '../../run-mode.js';
 import { nodeNamed } from './claims.js';
 
 const N_MAX = 5;
@@ -48,7 +49,7 @@ test('no choice of N nodes is in more zones, nor in as many zones and on more ho
         t.is(countOf(primaries, 'host'), Math.max(...alike.map((chosen) => countOf(chosen, 'host'))));
       }
     }),
-    { numRuns: 300 },
+    { numRuns: byMode(75, 300) },
   );
 });
 

@@ -3,6 +3,7 @@ import * as fc from 'fast-check';
 import { claim } from '../../../cluster/ring/claim.js';
 import type { RingNode } from '../../../cluster/ring/ring.js';
 import { takeOver } from '../../../cluster/ring/take-over.js';
+import { byMode } from '../../run-mode.js';
 import { movesBetween, type NodeShape, nodeCounts, nodeNamed, nodesOnOneHost, tokensOf } from './claims.js';
 
 const PARTITIONS = 256;
@@ -38,7 +39,7 @@ test('the heir has the tokens of the node that it replaces, and nothing else mov
         before.map((owner) => (owner === old.id ? heir.id : owner)),
       );
     }),
-    { numRuns: 40 },
+    { numRuns: byMode(10, 40) },
   );
 });
 

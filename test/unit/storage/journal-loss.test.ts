@@ -5,6 +5,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import type { Store } from '../../../cluster/ports/store.js';
 import { journalRowNumber, STORAGE_KIND, storageKey } from '../../../cluster/storage/layout.js';
+import { byMode } from '../../run-mode.js';
 import { failingWrites } from './failing-writes.js';
 import { deletion, filesOf, folderOf, numbersOf, open, row, soundRowsOf } from './journaled-folder.js';
 import { SyncedFiles } from './power-loss.js';
@@ -182,7 +183,7 @@ test.serial(
         await model.store.close();
       },
     );
-    await fc.assert(property, { numRuns: 20 });
+    await fc.assert(property, { numRuns: byMode(5, 20) });
   },
 );
 

@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import { type Store, StoreError } from '../../../cluster/ports/store.js';
 import { kindRange, STORAGE_KIND } from '../../../cluster/storage/layout.js';
 import { MemoryStore } from '../../../cluster/storage/memory-store.js';
+import { byMode } from '../../run-mode.js';
 import { ManualTimers } from './manual-world.js';
 import { write } from './store-contract.js';
 import {
@@ -261,7 +262,7 @@ test('whatever is written while values are moved, each key has what was written 
       rmSync(dir, { recursive: true });
     },
   );
-  await fc.assert(property, { numRuns: 20 });
+  await fc.assert(property, { numRuns: byMode(5, 20) });
 });
 
 function bytesOf(dir: string): number {

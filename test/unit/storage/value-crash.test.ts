@@ -1,6 +1,7 @@
 /** Long values, short ones and deletions of a few keys at random, while files are collected, the disk fails, the process dies and the power goes. */
 import test from 'ava';
 import fc from 'fast-check';
+import { byMode } from '../../run-mode.js';
 import { failingSyncs, failingWrites } from './failing-writes.js';
 import { SyncedFiles } from './power-loss.js';
 import { write } from './store-contract.js';
@@ -20,7 +21,7 @@ import {
 
 const KEYS = ['a', 'b', 'c', 'd'];
 const FILE_BYTES = 10_000;
-const RUNS = Number(process.env.RUNS ?? 40);
+const RUNS = byMode(12, 40);
 
 const synced = await SyncedFiles.watch();
 

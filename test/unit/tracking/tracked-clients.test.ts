@@ -1,9 +1,10 @@
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import test from 'ava';
 import { bulks, LiveServer } from '../commands/live-server.js';
 import { heapBytes } from '../heap-bytes.js';
 
 const TRIES_MAX = 100;
+const POLL_MS = 20;
 
 test('the keys that a client has cached do not keep it when it has gone', async (t) => {
   const live = await LiveServer.start();
@@ -33,7 +34,7 @@ test('a client that wants to hear nothing of its own writes hears that such a ke
     await client.ask(`HELLO 3\r\nCLIENT TRACKING ON ${mode}`);
     t.is(await client.ask('SET k v PX 100'), '+OK\r\n', mode);
     let heard = await client.ask('GET k');
-    while (!heard.includes('invalidate')) heard = await client.ask('PING');
+    while (!heard.includes('invalidate')) heard = await setTimeout(POLL_MS).then(() => client.ask('PING'));
     t.true(heard.includes(bulks('k')), mode);
   }
 });

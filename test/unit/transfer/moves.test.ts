@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
 import fc from 'fast-check';
+import { byMode } from '../../run-mode.js';
 import { TransferCluster } from './transfer-cluster.js';
 
 const MEMBERS_MIN = 3;
@@ -111,7 +112,7 @@ test('after any joins, leaves and crashes every acknowledged key is held by all 
       await story.end();
       assert.deepEqual(await cluster.misplaced(), []);
     }),
-    { numRuns: 20 },
+    { numRuns: byMode(5, 20) },
   );
   t.pass();
 });

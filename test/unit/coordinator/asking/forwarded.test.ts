@@ -25,6 +25,7 @@ import { SLOT_COUNT } from '../../../../cluster/ring/slots.js';
 import { CLOCK_ENTRY_BYTES, encodeClock, encodeObject, objectFault } from '../../../../cluster/version/codec.js';
 import type { VersionedObject } from '../../../../cluster/version/object.js';
 import { FieldWriter, MalformedFields } from '../../../../cluster/wire/byte-fields.js';
+import { byMode } from '../../../run-mode.js';
 import { addressAt } from '../../address-at.js';
 import { PARTITIONS } from '../../replica/opened-replica.js';
 import { ACTORS, anyClock, anyWellFormed, anyWritten, inOrder } from '../../version/objects.js';
@@ -211,7 +212,7 @@ test('a damaged request is malformed, or another request that can be coordinated
         t.true(error instanceof MalformedFields, String(error));
       }
     }),
-    { numRuns: 1000 },
+    { numRuns: byMode(250, 1000) },
   );
 });
 
@@ -227,7 +228,7 @@ test('a damaged reply is malformed, or another reply whose object can be read', 
         t.true(error instanceof MalformedFields, String(error));
       }
     }),
-    { numRuns: 1000 },
+    { numRuns: byMode(250, 1000) },
   );
 });
 
@@ -242,7 +243,7 @@ test('random bytes are malformed, or happen to mean something', (t) => {
         }
       }
     }),
-    { numRuns: 1000 },
+    { numRuns: byMode(250, 1000) },
   );
 });
 

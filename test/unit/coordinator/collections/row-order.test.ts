@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { SORTED_AT_ONCE } from '../../../../cluster/coordinator/collections/limits.js';
 import { inOrderOfRows } from '../../../../cluster/coordinator/collections/row-order.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';
+import { byMode } from '../../../run-mode.js';
 
 const DOT = { actor: 'ff00000000000001' as ActorId, counter: 1 };
 const BYTES = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', 'u', '\xff'), maxLength: 9 });
@@ -17,5 +18,5 @@ test('elements come in the order of their names, however these begin, and others
     t.deepEqual([...sorted], names.sort().map(elementOf));
     t.is(pauses, Math.ceil(names.length / SORTED_AT_ONCE));
   });
-  await fc.assert(holds, { seed: 1, numRuns: 30 });
+  await fc.assert(holds, { numRuns: byMode(7, 30) });
 });

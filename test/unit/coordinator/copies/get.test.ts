@@ -4,6 +4,7 @@ import { LOG } from '../../../../cluster/replica/replica.js';
 import { decodeObject, type ObjectBytes } from '../../../../cluster/version/codec.js';
 import { joinBytes, sameObject, versionFingerprint } from '../../../../cluster/version/encoded.js';
 import { COUNTER_MAX } from '../../../../cluster/version/hybrid-clock.js';
+import { byMode } from '../../../run-mode.js';
 import { valuesOf } from '../fake-peer.js';
 import {
   actorNamed,
@@ -418,6 +419,6 @@ test('however the replicas answer, a get is answered once, and with R answers it
         t.is(client.last().failure?.code, able >= r ? undefined : 'ReadQuorumNotMet');
       },
     ),
-    { numRuns: 60 },
+    { numRuns: byMode(15, 60) },
   );
 });

@@ -1,5 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
+import { byMode } from '../../../run-mode.js';
 import { actorNamed, counterAt, objectWith, ScriptedNode } from '../scripted-node.js';
 
 const ALONE = { n: 1, r: 1, w: 1 } as const;
@@ -32,7 +33,7 @@ test('a put that needs no operation leaves the same objects as one that does', a
       }
       t.deepEqual(left[0], left[1]);
     }),
-    { numRuns: 60 },
+    { numRuns: byMode(15, 60) },
   );
 });
 

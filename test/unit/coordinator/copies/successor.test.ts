@@ -10,6 +10,7 @@ import { CLOCK_ENTRIES_LEFT_MAX } from '../../../../cluster/coordinator/limits.j
 import { type ActorId, actorBytes } from '../../../../cluster/version/actor.js';
 import { decodeObject, encodeObject, objectFault } from '../../../../cluster/version/codec.js';
 import { hasSeen, put, truncateClock, type VersionedObject } from '../../../../cluster/version/object.js';
+import { byMode } from '../../../run-mode.js';
 import { ACTORS, type AnyWritten, anyClock, anyWritten, inOrder, reachableObject } from '../../version/objects.js';
 
 const FIRST_COUNTER = 5_000_000_000_000;
@@ -78,7 +79,7 @@ test('a put comes to what the model says, on either path', (t) => {
         t.is(truncated, expected.clock.size < uncut.clock.size);
       },
     ),
-    { numRuns: 500 },
+    { numRuns: byMode(125, 500) },
   );
 });
 

@@ -8,6 +8,7 @@ import { joinBytes, sameObject } from '../../../../cluster/version/encoded.js';
 import { foldSiblings } from '../../../../cluster/version/folded.js';
 import { COUNTER } from '../../../../cluster/version/kinds.js';
 import type { Sibling } from '../../../../cluster/version/object.js';
+import { byMode } from '../../../run-mode.js';
 import type { FakePeer } from '../fake-peer.js';
 import { actorNamed, type Client, counterAt, ScriptedNode } from '../scripted-node.js';
 
@@ -198,6 +199,6 @@ test('answers and values are those of an increment that reads first, whatever th
       }
       t.deepEqual(ends[0], ends[1]);
     }),
-    { numRuns: 150 },
+    { numRuns: byMode(37, 150) },
   );
 });

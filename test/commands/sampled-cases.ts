@@ -1,0 +1,18 @@
+import { IS_LONG_RUN, SEED } from '../run-mode.js';
+import { Prng } from '../simulation/prng.js';
+import type { Case } from './case.js';
+
+/** For the first comparison of a family. Only families that are generated from combinations of arguments have more steps. */
+export const THOROUGH_STEPS = 600;
+/** For a test that repeats the family in another setup. */
+const REPEATED_STEPS = 30;
+
+/** A sample of about `stepsMax` steps from the cases of a family. The long run gets all cases. */
+export function sampledCases(cases: readonly Case[], stepsMax = REPEATED_STEPS): readonly Case[] {
+  const steps = cases.flat().length;
+  if (IS_LONG_RUN || steps <= stepsMax) return cases;
+  const prng = new Prng(SEED);
+  const left = [...cases];
+  const count = Math.ceil((cases.length * stepsMax) / steps);
+  return Array.from({ length: count }, () => left.splice(prng.below(left.length), 1)).flat();
+}
