@@ -1,11 +1,13 @@
 /** Builds an RDB file from a cluster's replies to `SCAN` and `DUMP … VERSION`. */
-import { crc64 } from '../rdb/crc64.js';
+import { crc64, crc64WithStart } from '../rdb/crc64.js';
 import { SIBLING_EXPIRY_NOTE, SIBLING_NOTE } from '../rdb/file-parser.js';
 import { unsealed } from '../rdb/payload.js';
 import { encodeLength, encodeString } from '../rdb/rdb-writer.js';
+import { STREAM_FORMS } from '../rdb/stream-writer.js';
 import { type Loss, RDB_VERSION } from '../rdb/versioned-payload.js';
 import { shownName } from './key-report.js';
 import { type KeySnapshot, readSnapshot } from './key-snapshot.js';
+import type { WriteBytes } from './new-file.js';
 import type { NodeReply } from './node-client.js';
 import { patiently } from './patience.js';
 
@@ -45,22 +47,31 @@ export class KeyExport {
   arrays = 0;
   /** Written keys that only Redis 8.8 and later can load. */
   forRedis88 = 0;
+  /** The newest RDB version among the written values. */
+  neededVersion: number = RDB_VERSION.redis70;
   /** The databases that have keys, whether written or omitted. */
   readonly databases = new Set<number>();
   readonly #client: AskedNode;
   readonly #write: (bytes: Buffer) => Promise<void>;
   readonly #version: number;
   readonly #onLoss: OnLoss;
-  #crc: Buffer | undefined;
+  readonly #overwriteStart: WriteBytes | undefined;
+  #crc: Buffer = crc64(Buffer.alloc(0));
+  #length = 0;
   #valuesAtOnce = VALUES_AT_ONCE;
 
-  /** `version`: the newest RDB version that the reader of the file knows. */
+  /**
+   * `version`: the newest RDB version that the reader of the file knows. With `overwriteStart` the file gets the oldest version that its keys
+   * need, which is known only at the end.
+   */
   constructor(
     client: AskedNode,
     write: (bytes: Buffer) => Promise<void>,
     version: number = RDB_VERSION.redis70,
     onLoss: OnLoss = () => undefined,
+    overwriteStart?: WriteBytes,
   ) {
+    this.#overwriteStart = overwriteStart;
     this.#client = client;
     this.#write = write;
     this.#version = version;
@@ -69,8 +80,7 @@ export class KeyExport {
 
   /** `onProgress` gets an estimate from 0 to 1. Rejects if a command is refused or the connection breaks. */
   async run(onProgress: (done: number) => void, { libraries, keys } = ALL): Promise<void> {
-    // Redis 8.8 reads its own types under an older header, and 7.4 can then load a file that has none of them.
-    const header = Buffer.from(`REDIS00${Math.min(this.#version, RDB_VERSION.redis74)}`);
+    const header = headerOf(this.#version);
     await this.#append([header, ...note('redis-ver', Buffer.from('7.0.15'))]);
     if (libraries) await this.#append([await this.#libraries()]);
     for (let db = 0; keys; db++) {
@@ -80,7 +90,12 @@ export class KeyExport {
       await this.#exportDatabase(db, onProgress);
     }
     await this.#append([Buffer.of(END)]);
-    await this.#write(this.#crc ?? Buffer.alloc(0));
+    if (this.#overwriteStart !== undefined) {
+      const needed = headerOf(this.neededVersion);
+      await this.#overwriteStart(needed);
+      this.#crc = crc64WithStart(this.#crc, this.#length, header, needed);
+    }
+    await this.#write(this.#crc);
   }
 
   /** The body of a `FUNCTION DUMP` payload has the same layout in a file. */
@@ -118,9 +133,8 @@ export class KeyExport {
 
   /** Empty if the key was deleted meanwhile, or is omitted. */
   async #keyRow(db: number, name: Buffer): Promise<readonly Buffer[]> {
-    const read = (): Promise<KeySnapshot | Error | undefined> => readSnapshot(this.#client, name, this.#version);
     // A large collection that is replaced by another type during the read looks missing once.
-    const snapshot = (await read()) ?? (await read());
+    const snapshot = (await this.#read(name)) ?? (await this.#read(name));
     if (snapshot === undefined) return [];
     if (snapshot instanceof Error) throw new Error(`${snapshot.message} (key ${shownName(name)} in database ${db})`);
     this.databases.add(db);
@@ -131,12 +145,23 @@ export class KeyExport {
     }
     const { bytes, version } = bodyOf(snapshot.payload);
     this.written++;
+    this.neededVersion = Math.max(this.neededVersion, version);
     if (version > RDB_VERSION.redis74) this.forRedis88++;
     const siblings = snapshot.siblings.flatMap(({ value, expiryMs }) => [
       ...note(SIBLING_NOTE, value),
       ...note(SIBLING_EXPIRY_NOTE, Buffer.from(`${expiryMs}`)),
     ]);
     return [...siblings, ...expiry(snapshot.expiryMs), bytes.subarray(0, 1), ...encodeString(name), bytes.subarray(1)];
+  }
+
+  async #read(name: Buffer): Promise<KeySnapshot | Error | undefined> {
+    const snapshot = await readSnapshot(this.#client, name, this.#version);
+    if (this.#overwriteStart === undefined || snapshot === undefined || snapshot instanceof Error) return snapshot;
+    if (snapshot.payload[0] !== STREAM_FORMS.redis72.type) return snapshot;
+    // That format adds only the time at which each consumer was last active, which is not worth a file that Redis 7.0 refuses.
+    const older = await readSnapshot(this.#client, name, RDB_VERSION.redis70);
+    const hasChanged = older !== undefined && !(older instanceof Error) && older.losses.length > 0;
+    return hasChanged ? snapshot : older;
   }
 
   /** Retries, because other nodes may die meanwhile. */
@@ -152,8 +177,14 @@ export class KeyExport {
       this.#crc = crc64(piece, piece.length, this.#crc);
       await this.#write(piece);
     }
+    this.#length += bytes.length;
     return bytes.length;
   }
+}
+
+/** Redis 8.8 reads its own types under an older header, and 7.4 can then load a file that has none of them. */
+function headerOf(version: number): Buffer {
+  return Buffer.from(`REDIS00${Math.min(version, RDB_VERSION.redis74)}`);
 }
 
 function note(name: string, value: Buffer): Buffer[] {

@@ -9,6 +9,7 @@ import { EXPORT_USAGE, type FileOptions, readFileOptions } from './file-options.
 import { KeyReport } from './key-report.js';
 import { writeNewFile } from './new-file.js';
 import { NodeClient } from './node-client.js';
+import { refuseOtherServer } from './other-server.js';
 import { ProgressLine } from './progress-line.js';
 
 /** The reason that is printed for each key, and the label of the count. */
@@ -44,13 +45,13 @@ export async function runExport(argv: readonly string[], command: 'export' | 'ba
   }
 }
 
-/** As `runExport`, but the default format keeps everything. */
+/** As `runExport`, but by default in the oldest format that keeps the data. */
 export function runBackup(argv: readonly string[]): Promise<number> {
   return runExport(argv, 'backup');
 }
 
 async function exportFile(options: FileOptions, client: NodeClient, warn: (text: string) => void): Promise<number> {
-  const { file, version, listsAll } = options;
+  const { file, version, fitsVersion, listsAll } = options;
   const progress = new ProgressLine(process.stderr);
   const report = new KeyReport((line) => {
     progress.end();
@@ -63,9 +64,12 @@ async function exportFile(options: FileOptions, client: NodeClient, warn: (text:
     if (loss !== 'siblings' || version < RDB_VERSION.redis88) report.add(db, name, LOSS_TEXTS[loss][0]);
   };
   const watch = await DatabaseWatch.begin(client);
-  if (watch.refusal !== undefined) warn(`a flush or swap during this run would go unnoticed: ${watch.refusal}`);
-  const { keys, change } = await writeNewFile(file, async (write) => {
-    const keys = new KeyExport(client, write, version, onLoss);
+  if (watch.refusal !== undefined) {
+    await refuseOtherServer(client, options.address);
+    warn(`a flush or swap during this run would go unnoticed: ${watch.refusal}`);
+  }
+  const { keys, change } = await writeNewFile(file, async (write, overwriteStart) => {
+    const keys = new KeyExport(client, write, version, onLoss, fitsVersion ? overwriteStart : undefined);
     await keys.run((done) => progress.show(done, `${countText(keys.written)} keys`));
     return { keys, change: await watch.change() };
   }).finally(() => progress.end());
@@ -74,8 +78,14 @@ async function exportFile(options: FileOptions, client: NodeClient, warn: (text:
   const print = (label: string, count: number) => process.stdout.write(`${label}: ${countText(count)}\n`);
   for (const [loss, count] of losses) print(LOSS_TEXTS[loss][1], count);
   if (keys.forRedis88 > 0) print('arrays and streams for which Redis must be 8.8 or later', keys.forRedis88);
+  if (fitsVersion) process.stdout.write(`the file loads in Redis ${oldestRedis(keys.neededVersion)} or later\n`);
   print('keys written', keys.written);
   if (change !== undefined)
     warn(`${change} during this run, so ${file} may lack keys or have them in another database`);
   return report.count === 0 && change === undefined ? 0 : 1;
+}
+
+function oldestRedis(version: number): string {
+  if (version <= RDB_VERSION.redis70) return '7.0';
+  return version <= RDB_VERSION.redis74 ? '7.4' : '8.8';
 }

@@ -19,6 +19,8 @@ export interface FileOptions {
   readonly checksOnly: boolean;
   /** Export: the newest RDB version that the reader of the file knows. */
   readonly version: number;
+  /** A backup without `--version`: the file gets the oldest version that its keys need. */
+  readonly fitsVersion: boolean;
   /** Name every key that differs, not only the first ones. */
   readonly listsAll: boolean;
   /** How long the node may be silent while requests are in flight. */
@@ -43,7 +45,8 @@ export const EXPORT_USAGE: string = `Usage: cartwheel export FILE [--version 7|7
 Writes all keys of a running cluster into an RDB file. FILE must not exist. Names what the file can not carry, and then exits with 1.
   --version 7    for Redis 7.0 and Valkey; the default of export
   --version 7.4  also keeps the TTLs of hash fields
-  --version 8    keeps everything; the default of backup. Arrays, XNACK and IDMP state need Redis 8.8
+  --version 8    keeps everything. Arrays, XNACK and IDMP state need Redis 8.8
+Without --version, backup uses the oldest format that the keys need, and says which Redis loads the file.
 ${COMMON_USAGE}`;
 
 const VERSIONS: ReadonlyMap<string, number> = new Map([
@@ -87,7 +90,18 @@ export function readFileOptions(
     const address = readNodeAddress(values, environment);
     if (typeof address === 'string') return address;
     const { check: checksOnly, replace: replaces, damaged: takesDamaged, 'list-all': listsAll } = values;
-    return { file, checksOnly, replaces, takesDamaged, version, listsAll, timeoutMs: timeoutS * 1000, address };
+    const fitsVersion = command === 'backup' && values.version === undefined;
+    return {
+      file,
+      checksOnly,
+      replaces,
+      takesDamaged,
+      version,
+      fitsVersion,
+      listsAll,
+      timeoutMs: timeoutS * 1000,
+      address,
+    };
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
   }

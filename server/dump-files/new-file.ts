@@ -2,13 +2,15 @@ import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { syncPath } from '../../cluster/storage/node-sync.js';
 
+export type WriteBytes = (bytes: Buffer) => Promise<void>;
+
 /**
  * Creates `path` with what `fill` writes. The name appears only when the content is complete, and both survive a power loss once this resolves.
  * Rejects if `path` exists.
  */
 export async function writeNewFile<T>(
   path: string,
-  fill: (write: (bytes: Buffer) => Promise<void>) => Promise<T>,
+  fill: (write: WriteBytes, overwriteStart: WriteBytes) => Promise<T>,
 ): Promise<T> {
   const unfinished = `${path}.unfinished`;
   await refuseExisting(path);
@@ -16,7 +18,13 @@ export async function writeNewFile<T>(
   await rm(unfinished, { force: true });
   const output = await open(unfinished, 'wx');
   try {
-    const result = await fill((bytes) => output.appendFile(bytes));
+    const result = await fill(
+      (bytes) => output.appendFile(bytes),
+      async (bytes) => {
+        const { bytesWritten } = await output.write(bytes, 0, bytes.length, 0);
+        if (bytesWritten < bytes.length) throw new Error(`the start of ${unfinished} could not be written`);
+      },
+    );
     await output.sync();
     if (!(await isNamed(output, unfinished))) throw new Error(`${unfinished} was removed or replaced by another run`);
     await refuseExisting(path);

@@ -4,6 +4,8 @@
  */
 const REFLECTED_LOW = 0xac4bc9b5;
 const REFLECTED_HIGH = 0x95ac9329;
+const REFLECTED = (BigInt(REFLECTED_HIGH) << 32n) | BigInt(REFLECTED_LOW);
+const X_TO_THE_8 = 1n << 55n;
 const BYTE_VALUES = 256;
 const CRC_BYTES = 8;
 
@@ -37,4 +39,29 @@ export function crc64(bytes: Uint8Array, length: number = bytes.length, before?:
   crc.writeInt32LE(low, 0);
   crc.writeInt32LE(high, 4);
   return crc;
+}
+
+/** The checksum of `length` bytes whose checksum was `crc`, after their first bytes have changed from `before` to `after`. */
+export function crc64WithStart(crc: Buffer, length: number, before: Buffer, after: Buffer): Buffer {
+  // The checksum is linear, and each following byte multiplies the difference by x^8.
+  let difference = crc64(before).readBigUInt64LE() ^ crc64(after).readBigUInt64LE();
+  let power = X_TO_THE_8;
+  for (let rest = BigInt(length - before.length); rest > 0n; rest >>= 1n) {
+    if (rest & 1n) difference = multiply(difference, power);
+    power = multiply(power, power);
+  }
+  const changed = Buffer.alloc(CRC_BYTES);
+  changed.writeBigUInt64LE(crc.readBigUInt64LE() ^ difference);
+  return changed;
+}
+
+/** Modulo the polynomial. The highest bit stands for x^0. */
+function multiply(a: bigint, b: bigint): bigint {
+  let product = 0n;
+  let term = b;
+  for (let bit = 1n << 63n; bit > 0n; bit >>= 1n) {
+    if (a & bit) product ^= term;
+    term = term & 1n ? (term >> 1n) ^ REFLECTED : term >> 1n;
+  }
+  return product;
 }

@@ -4,6 +4,7 @@ import { dirname } from 'node:path';
 import test from 'ava';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import { writeNewFile } from '../../../server/dump-files/new-file.js';
+import { crc64 } from '../../../server/rdb/crc64.js';
 import { restored } from '../../../server/rdb/value-payload.js';
 import { addSiblings, type Bench, cartwheel, FAR_MS, STALLED, siblingsOf, startBench } from './file-bench.js';
 
@@ -56,6 +57,28 @@ test.serial(
     t.regex((await cartwheel('import', source.file, '-p', source.port)).text, /same value: 6\n/);
   },
 );
+
+test.serial('a backup without options has the oldest format that its keys need', async (t) => {
+  const { ask, file, port } = await startBench(t);
+  const backUp = async (redis: string, ...options: readonly string[]): Promise<Buffer> => {
+    const { code, text } = await cartwheel('backup', file + redis, '-p', port, ...options);
+    t.is(code, 0);
+    if (options.length === 0) t.true(text.includes(`loads in Redis ${redis} or later`), text);
+    const bytes = readFileSync(file + redis);
+    t.deepEqual(bytes.subarray(-8), crc64(bytes, bytes.length - 8));
+    return bytes;
+  };
+  await ask('XADD', 'stream', '1-1', 'f', 'v');
+  await ask('XGROUP', 'CREATE', 'stream', 'group', 0);
+  await ask('XREADGROUP', 'GROUP', 'group', 'worker', 'STREAMS', 'stream', '>');
+  t.regex((await backUp('7.0')).toString('latin1'), /^REDIS0010/);
+  t.true((await backUp('any', '--version', '8')).includes('\x15\x06stream'));
+  await ask('HSET', 'hash', 'goes', 2);
+  await ask('HPEXPIREAT', 'hash', FAR_MS, 'FIELDS', 1, 'goes');
+  t.regex((await backUp('7.4')).toString('latin1'), /^REDIS0012/);
+  await ask('ARSET', 'array', 7, 'x');
+  t.regex((await backUp('8.8')).toString('latin1'), /^REDIS0012/);
+});
 
 test.serial('an export for an older Redis names what it can not carry, and fails', async (t) => {
   const bench = await startBench(t, { reconcile: 'siblings' });
@@ -143,7 +166,7 @@ test.serial('a user with the permissions of earlier releases can still back up, 
   await ask('ACL', 'SETUSER', 'backup', 'on', '>secret', ...rights);
   const { code, text } = await cartwheel('backup', file, '-p', port, '--user', 'backup', '--pass', 'secret');
   t.is(code, 0);
-  t.regex(text, /would go unnoticed: NOPERM.*\nkeys written: 1\n$/);
+  t.regex(text, /would go unnoticed: NOPERM.*\n.*\nkeys written: 1\n$/);
 });
 
 test.serial('of two runs that write the same file, one fails and the file is whole', async (t) => {
