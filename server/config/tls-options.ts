@@ -63,6 +63,13 @@ export const TLS_OPTION_ROWS = [
     'Whether nodes talk to each other over TLS. `yes`: only over TLS. `accept`: this node takes links with and without TLS, and dials without. `prefer`: it takes both, and dials with TLS.',
     { mutable: true },
   ),
+  row(
+    'replicaof-tls',
+    yesNo,
+    false,
+    'Whether `REPLICAOF` connects to its source over TLS. It never falls back to plain text.',
+    { mutable: true },
+  ),
   row('tls-cluster-cert-file', file, '', 'Certificate that this node shows to peers, in PEM.', {
     mutable: true,
     fallbackSays: '`tls-cert-file`',

@@ -57,10 +57,13 @@ export class KeyImport {
   readonly #inFlight = new InFlight();
   readonly #gaps: GapFiller;
   readonly #retried = new WeakSet<FileKey>();
+  readonly #origin: string;
   #db = 0;
   #isFirstOfDatabase = true;
 
-  constructor(client: NodeClient, replaces: boolean) {
+  /** `origin`: what errors call the place that the keys come from. */
+  constructor(client: NodeClient, replaces: boolean, origin: 'file' | 'source' = 'file') {
+    this.#origin = origin;
     this.#client = client;
     this.#replaces = replaces;
     this.#gaps = new GapFiller(client);
@@ -96,7 +99,7 @@ export class KeyImport {
     await this.end();
     const reply = await this.#client.ask('SELECT', String(db));
     if (reply instanceof Error)
-      throw new Error(`database ${db} of the file: ${reply.message} (see the option databases)`);
+      throw new Error(`database ${db} of the ${this.#origin}: ${reply.message} (see the option databases)`);
     this.#db = db;
     this.#isFirstOfDatabase = true;
     this.#gaps.forget();

@@ -70,6 +70,20 @@ export class Copying {
     return this.#finishMs !== undefined;
   }
 
+  /** Changes whenever something is copied. */
+  get progress(): number {
+    const applied = this.followers.map(({ replay }) => (replay === undefined ? 0 : replay.count + replay.keysRead));
+    return applied.reduce((sum, count) => sum + count, this.target.keysWritten);
+  }
+
+  /** What keeps `run` from ending after `finish` or `stop`. */
+  get waitsFor(): string {
+    if (this.target.fault !== undefined) return `a link to the cluster (${this.target.fault})`;
+    return this.isStopped
+      ? 'the cluster to confirm the last writes'
+      : "the source's last writes, and for the cluster to confirm them";
+  }
+
   /** How many slots of the source have no master that the copy can rely on. */
   get movingSlots(): number {
     return this.#watch?.keys.slots.moving.size ?? 0;

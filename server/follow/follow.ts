@@ -2,6 +2,7 @@
 import { tmpdir } from 'node:os';
 import { complain } from '../complain.js';
 import type { NodeClient } from '../dump-files/node-client.js';
+import { refuseOtherServer } from '../dump-files/other-server.js';
 import { countText } from '../status/amounts.js';
 import { ErrorAtAddress, messageOf } from '../status/connection-options.js';
 import { Copying } from './copying.js';
@@ -12,9 +13,16 @@ import { INSIDE } from './follower-process.js';
 import { followInside } from './inside.js';
 import { SourceNodes } from './source-nodes.js';
 import { StateLine } from './state-line.js';
+import { StopSignals } from './stop-signals.js';
 import { TargetNodes } from './target-nodes.js';
 
-const EXIT_AT_ONCE = 130;
+const STILL_READ_ONLY =
+  'the cluster stays read-only. Run follow again to continue the copy, or send REPLICAOF NO ONE to a node to end it and allow writes';
+
+/** Whether this run has made the cluster follow, and has not ended that. */
+interface ClusterState {
+  isReadOnly: boolean;
+}
 
 /** Returns the exit code: 0 if the copy is complete and current. */
 export async function runFollow(argv: readonly string[]): Promise<number> {
@@ -25,52 +33,65 @@ export async function runFollow(argv: readonly string[]): Promise<number> {
     else warn(`${options}\n\n${FOLLOW_USAGE.trimEnd()}`);
     return options === '' ? 0 : 1;
   }
-  try {
-    return await follow(options);
-  } catch (error) {
+  const left: ClusterState = { isReadOnly: false };
+  const code = await follow(options, left).catch((error: unknown) => {
     warn(messageOf(error));
     return 1;
-  }
+  });
+  return explained(code, left);
+}
+
+function explained(code: number, { isReadOnly }: ClusterState): number {
+  if (code !== 0 && isReadOnly) warn(STILL_READ_ONLY);
+  return code;
 }
 
 function warn(message: string): void {
   complain('cartwheel follow', message);
 }
 
-async function follow({ source, address, mode }: FollowOptions): Promise<number> {
+async function follow({ source, address, mode }: FollowOptions, left: ClusterState): Promise<number> {
   // The source is checked first, so that a wrong address changes nothing in the cluster.
-  const nodes = await SourceNodes.of(source).catch((error: unknown) => {
+  const nodes = await SourceNodes.of(source, warn).catch((error: unknown) => {
     throw new ErrorAtAddress(error);
   });
   const cluster = new TargetNodes(address);
   const { wasFree, id, state } = await withNode(cluster, async (client) => {
-    const before = await readFollowState(client);
+    const before = await readFollowState(client).catch(async (error: unknown) => {
+      if (client.isOpen) await refuseOtherServer(client, address);
+      throw error;
+    });
     const reply = await client.ask('DYNAMO', 'FOLLOW', 'BEGIN', source.host, `${source.port}`, ...(mode ? [mode] : []));
     if (reply instanceof Error) throw reply;
+    left.isReadOnly = true;
     return { wasFree: before.source === undefined, id: String(reply), state: await readFollowState(client) };
   });
   const copying = new Copying({ open: () => cluster.open(), source, nodes, id, state, directory: tmpdir(), warn });
-  process.on('SIGINT', () => (copying.isFinishing ? process.exit(EXIT_AT_ONCE) : copying.finish()));
-  process.on('SIGTERM', () => (copying.isFinishing ? process.exit(EXIT_AT_ONCE) : copying.stop()));
   const line = new StateLine(process.stderr, copying);
+  const interrupt = (message: string): void => {
+    line.clear();
+    warn(message);
+  };
+  new StopSignals(copying, interrupt, (code) => process.exit(explained(code, left))).listen();
   try {
     await copying.run().finally(() => line.end());
   } catch (error) {
     for (const refusal of copying.target.refused.lines()) warn(refusal);
     if (error instanceof TakenOver) {
+      left.isReadOnly = false;
       throw new Error('the copy was ended by REPLICAOF NO ONE or by another copy, and is not confirmed as complete');
     }
     // A source may refuse replicas, or this user.
     const ending =
       wasFree && !copying.hasBegun
-        ? endFollowing(cluster, copying)
+        ? endFollowing(cluster, copying, left)
         : withNode(cluster, (client) => reportFailure(client, id, messageOf(error)));
     await ending.catch((other: unknown) => warn(messageOf(other)));
     throw new ErrorAtAddress(error);
   }
   const code = printResult(copying);
   if (copying.isFinishing) {
-    await endFollowing(cluster, copying);
+    await endFollowing(cluster, copying, left);
     process.stdout.write('the cluster has stopped following: clients can write\n');
   }
   return code;
@@ -81,9 +102,10 @@ async function withNode<T>(cluster: TargetNodes, work: (client: NodeClient) => P
   return work(client).finally(() => client.close());
 }
 
-async function endFollowing(cluster: TargetNodes, { target }: Copying): Promise<void> {
+async function endFollowing(cluster: TargetNodes, { target }: Copying, left: ClusterState): Promise<void> {
   const reply = await withNode(cluster, (client) => client.ask('REPLICAOF', 'NO', 'ONE'));
   if (reply instanceof Error) throw reply;
+  left.isReadOnly = false;
   target.own?.remove();
 }
 

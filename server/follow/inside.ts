@@ -35,7 +35,10 @@ export async function followInside(): Promise<number> {
   try {
     const state = await readFollowState(control);
     const source = { ...address, tls: tlsFiles && sourceTlsOptions(tlsFiles) };
-    const nodes = await SourceNodes.of(source);
+    const nodes = await SourceNodes.of(source, (problem) => {
+      warn(problem);
+      reportFailure(control, id, problem).catch((error: unknown) => warn(String(error)));
+    });
     const copying = new Copying({ open, source, nodes, id, state, directory, warn, onProblem: warn });
     process.on('SIGTERM', () => {
       copying.stop();

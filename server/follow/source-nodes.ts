@@ -7,6 +7,9 @@ import { type Layout, layoutOf, type NodeLine, nodeLines } from './masters.js';
 /** Who takes longer is not heard this time. */
 const ANSWER_MS = 3000;
 const FIRST_ANSWER_MS = 30_000;
+const NO_HANDSHAKE = /wrong version number|packet length too long|before secure TLS connection/;
+const TLS_HINT =
+  '(the connection uses TLS: is that a TLS port? Plain text needs redis://, or replicaof-tls no for REPLICAOF)';
 
 export class SourceNodes {
   /** As it was seen last. */
@@ -20,12 +23,21 @@ export class SourceNodes {
     this.layout = layoutOf(nodeLines(text, source.host, usesNames));
   }
 
-  /** Undefined: the server is in no cluster. Rejects if it can't be reached, or refuses. */
-  static async of(source: NodeAddress): Promise<SourceNodes | undefined> {
+  /** Undefined: the server is in no cluster. Rejects if it can't be reached, or refuses. `onSilence` is called long before it gives up. */
+  static async of(source: NodeAddress, onSilence?: (problem: string) => void): Promise<SourceNodes | undefined> {
+    // A Redis without TLS often takes the handshake for an unfinished command, and stays silent.
+    const hint = source.tls === undefined ? '' : ` ${TLS_HINT}`;
+    const silence = `${source.host}:${source.port} does not answer${hint}`;
     const late = AbortSignal.timeout(FIRST_ANSWER_MS);
-    return SourceNodes.#discover(source, late).catch((error: unknown) => {
-      throw late.aborted ? new Error(`${source.host}:${source.port} does not answer`) : error;
-    });
+    const slow = setTimeout(() => onSilence?.(silence), ANSWER_MS);
+    try {
+      return await SourceNodes.#discover(source, late);
+    } catch (error) {
+      if (late.aborted) throw new Error(silence);
+      throw error instanceof Error && NO_HANDSHAKE.test(error.message) ? new Error(error.message.trim() + hint) : error;
+    } finally {
+      clearTimeout(slow);
+    }
   }
 
   static async #discover(source: NodeAddress, signal: AbortSignal): Promise<SourceNodes | undefined> {

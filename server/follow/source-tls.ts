@@ -1,4 +1,4 @@
-/** TLS for `REPLICAOF`, configured as in Redis: `tls-replication yes`, the node's CA, and its client or server certificate. */
+/** TLS for `REPLICAOF`: `replicaof-tls yes`, the node's CA, and its client or server certificate. */
 import { resolve } from 'node:path';
 import type { ConnectionOptions } from 'node:tls';
 import type { Config } from '../config/config.js';
@@ -7,7 +7,7 @@ import { type CredentialFiles, loadCredentials } from '../tls/credentials.js';
 /** Undefined: the link to the source uses no TLS. */
 export function sourceTlsFiles(config: Config): CredentialFiles | undefined {
   const { foreign, dir } = config;
-  if (foreign['tls-replication']?.toLowerCase() !== 'yes') return undefined;
+  if (!config.replicaofTls) return undefined;
   const named = (option: string, path = '') => ({ option, path: path === '' ? '' : resolve(dir, path) });
   const identity = foreign['tls-client-cert-file']
     ? {

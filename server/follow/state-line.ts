@@ -24,6 +24,11 @@ export class StateLine {
 
   end(): void {
     clearInterval(this.#timer);
+    this.clear();
+  }
+
+  /** Makes room for another message. */
+  clear(): void {
     if (this.#paper.isTTY === true) this.#paper.write('\r\x1b[K');
   }
 

@@ -90,7 +90,7 @@ export class Target {
   async keys(): Promise<KeyImport> {
     if (!this.#importing?.client.isOpen) {
       const client = await this.#connect('values');
-      const keys = new KeyImport(client, true);
+      const keys = new KeyImport(client, true, 'source');
       keys.onRefused = (entry, reason) => this.refused.add(entry.kind === 'library' ? FUNCTIONS : entry, reason);
       this.#importing = { client, keys };
       this.#imports.push(keys);

@@ -2,6 +2,8 @@
 export class CopyBook {
   /** Keys that were written or deleted. */
   copied = 0;
+  /** Keys that the current full pass has found so far. */
+  scanned = 0;
   /** Approximate number of keys in the cluster. */
   total = 0;
   /** Full passes over the keys that were started. */

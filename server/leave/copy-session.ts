@@ -204,13 +204,17 @@ export class CopySession {
   async #fullPass(): Promise<void> {
     this.#book.isComplete = false;
     this.#book.passes++;
+    this.#book.scanned = 0;
     const databases = [...this.#stale];
     this.#stale.clear();
     const prunes = this.#needsPruning;
     this.#needsPruning = false;
     if (prunes) await this.#prune();
     for (const db of databases) {
-      for await (const names of this.#source.names(db)) await this.enqueue(db, names);
+      for await (const names of this.#source.names(db)) {
+        await this.enqueue(db, names);
+        this.#book.scanned += names.length;
+      }
     }
   }
 

@@ -2,6 +2,7 @@
 import type { AskedNode } from '../dump-files/export-keys.js';
 import { readSnapshot } from '../dump-files/key-snapshot.js';
 import type { NodeClient, NodeReply } from '../dump-files/node-client.js';
+import { refuseOtherServer } from '../dump-files/other-server.js';
 import { patiently } from '../dump-files/patience.js';
 import { RDB_VERSION } from '../rdb/versioned-payload.js';
 import type { NodeAddress } from '../status/connection-options.js';
@@ -51,6 +52,7 @@ export class Source implements CopySource {
     const subscribe = async (): Promise<Source> => {
       const control = await connections.openPinged(address);
       const probe = await readSnapshot(control, Buffer.from(CHANNEL), RDB_VERSION.redis70);
+      if (probe instanceof Error) await refuseOtherServer(control, address);
       if (probe instanceof Error && probe.message.includes('earlier release')) throw probe;
       const subscriber = await connections.open(address, (message) => {
         if (source !== undefined) source.#receive(message);

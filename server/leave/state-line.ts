@@ -55,7 +55,7 @@ export function stateText(copying: Copying, nowMs: number): string {
 function progressText({ fault, session, outage, book }: Copying, nowMs: number): string {
   if (session === undefined) return fault === '' ? 'connecting' : `no connection, trying again: ${fault}`;
   if (outage !== undefined) return `waiting: ${outage}`;
-  if (!book.isComplete) return `copying: ${countText(book.copied)} keys, of about ${countText(book.total)}`;
+  if (!book.isComplete) return `copying: ${countText(book.scanned)} keys, of about ${countText(book.total)}`;
   const { lag, confirmedMs, waitsFor } = session;
   const unconfirmed = durationText((nowMs - confirmedMs) / MS_PER_SECOND);
   const isRecent = nowMs - confirmedMs <= CONFIRMED_MS_MAX;

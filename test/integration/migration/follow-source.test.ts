@@ -17,7 +17,7 @@ test.before(async () => {
   authority = await TestAuthority.make();
   identity = await authority.issue('both');
   const tls = ['--tls-client-cert-file', identity.cert, '--tls-client-key-file', identity.key];
-  const args = ['--tls-replication', 'yes', '--tls-ca-cert-file', authority.ca, ...tls];
+  const args = ['--replicaof-tls', 'yes', '--tls-ca-cert-file', authority.ca, ...tls];
   cluster = await TestCluster.start({ nodeCount: 1, args });
   port = cluster.node(0).port;
 });

@@ -159,6 +159,11 @@ test.serial('a database that the cluster lacks ends the copy with an error', asy
   await theirs.move('key', 99);
   t.is(await run.ended, 1);
   t.regex(run.output, /database 99.*see the option databases/);
+  t.regex(run.lastLine, /stays read-only.*REPLICAOF NO ONE/);
+  await connectEmptied(t, port);
+  const again = new FollowRun(t, url, port, ['--replace']);
+  t.is(await again.ended, 1);
+  t.regex(again.output, /database 99 of the source/);
 });
 
 function loadLibrary(client: Redis, name: string): Promise<unknown> {

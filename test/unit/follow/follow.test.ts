@@ -1,8 +1,16 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { runBackup } from '../../../server/dump-files/export.js';
 import { runFollow } from '../../../server/follow/follow.js';
+import { SourceNodes } from '../../../server/follow/source-nodes.js';
+import { sourceTlsFiles } from '../../../server/follow/source-tls.js';
+import { TIMEOUTS } from '../../../server/leave/limits.js';
+import { Source } from '../../../server/leave/source.js';
 import { ErrorAtAddress, messageOf } from '../../../server/status/connection-options.js';
+import { RedisProcess } from '../../commands/redis-process.js';
 import { LiveServer } from '../commands/live-server.js';
 
 const WRONG_PASSWORD = '-WRONGPASS invalid username-password pair or user is disabled.\r\n';
@@ -46,6 +54,38 @@ test.serial('a cluster that has keys names the options of the program', async (t
   const source = await sourceWhich(t, '+OK\r\n');
   t.is(await runFollow([`redis://127.0.0.1:${source}`, '-p', `${node.port}`]), 1);
   t.regex(said[0], /this cluster has keys: --replace deletes them/);
+});
+
+test.serial('each command says when --port names a server that is not Cartwheel', async (t) => {
+  const redis = await RedisProcess.start([]);
+  t.teardown(() => redis.stop());
+  const said = complaints(t);
+  const [url, port] = [`redis://127.0.0.1:${redis.port}`, `${redis.port}`];
+  t.is(await runFollow([url, '-p', port]), 1);
+  t.is(await runBackup([join(tmpdir(), `never-written-${port}.rdb`), '-p', port]), 1);
+  t.deepEqual(
+    said.map((text) => text.includes(`${port} is not a Cartwheel node`)),
+    [true, true],
+  );
+  const address = { host: '127.0.0.1', port: redis.port, credentials: undefined, tls: undefined };
+  await t.throwsAsync(Source.open(address, TIMEOUTS), { message: /is not a Cartwheel node/ });
+});
+
+test.serial('TLS to a port without TLS gives a hint, also while the port is silent', async (t) => {
+  const said = complaints(t);
+  t.is(await runFollow([`rediss://127.0.0.1:${await sourceWhich(t, undefined)}`]), 1);
+  t.regex(said[0], /is that a TLS port/);
+  const silent = { host: '127.0.0.1', port: await sourceWhich(t, ''), credentials: undefined, tls: {} };
+  const problem = await new Promise<string>((resolve, reject) => SourceNodes.of(silent, resolve).catch(reject));
+  t.regex(problem, /does not answer .*is that a TLS port/);
+});
+
+test('tls-replication does not turn on TLS for REPLICAOF, and replicaof-tls does', async (t) => {
+  const node = await LiveServer.start();
+  t.teardown(() => node.stop());
+  const { config } = node.server;
+  t.is(sourceTlsFiles({ ...config, foreign: { 'tls-replication': 'yes' } }), undefined);
+  t.not(sourceTlsFiles({ ...config, replicaofTls: true }), undefined);
 });
 
 test('only who names a node by options is told of options', (t) => {

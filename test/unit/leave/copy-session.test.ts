@@ -16,6 +16,7 @@ class Ends {
   size = (): number => this.cluster.size;
   beforeWrite = async (): Promise<void> => undefined;
   onNextBarrier: (() => Promise<void>) | undefined;
+  readonly book = new CopyBook();
   readonly session: CopySession;
 
   constructor(t: ExecutionContext) {
@@ -55,7 +56,7 @@ class Ends {
       },
       remove: async (_db, name) => void redis.delete(`${name}`),
     };
-    this.session = new CopySession(source, target, new CopyBook());
+    this.session = new CopySession(source, target, this.book);
     this.session.run().catch(() => undefined);
     t.teardown(() => this.session.close());
   }
@@ -81,6 +82,15 @@ test('a key that was read before a flush and written after it is deleted', async
   };
   await ends.session.finish();
   t.deepEqual([...ends.redis], []);
+});
+
+test('each full pass counts its keys from 0', async (t) => {
+  const ends = new Ends(t);
+  ends.cluster.add('only');
+  await ends.session.finish();
+  ends.session.changed(undefined);
+  await ends.session.finish();
+  t.like(ends.book, { passes: 2, scanned: 1, total: 1 });
 });
 
 test('the end waits for notifications that only a barrier delivers', async (t) => {
