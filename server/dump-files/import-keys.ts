@@ -61,7 +61,7 @@ export class KeyImport {
   #db = 0;
   #isFirstOfDatabase = true;
 
-  /** `origin`: what errors call the place that the keys come from. */
+  /** `origin`: where the keys come from, for error messages. */
   constructor(client: NodeClient, replaces: boolean, origin: 'file' | 'source' = 'file') {
     this.#origin = origin;
     this.#client = client;
