@@ -11,8 +11,6 @@ import { differences, differenceText, Primaries } from './replica-digests.js';
 /** N of the default keyspace. */
 const REPLICAS = 3;
 const TOLD_EVERY_MS = 5000;
-/** Each check asks every node several things. More frequent checks would delay the healing. */
-const POLL_MS = 100;
 
 /**
  * Rejects with `DeadlineError`, which says what is missing, after `deadlineMs`. `nodes` returns the present nodes, so
@@ -35,7 +33,7 @@ export async function untilHealed(
     }
     return text;
   };
-  await waitUntil('the cluster has healed', deadlineMs, look, POLL_MS);
+  await waitUntil('the cluster has healed', deadlineMs, look);
 
   /** What is not healed yet, in words. */
   async function obstacle(ports: readonly number[]): Promise<string | undefined> {

@@ -1,24 +1,29 @@
 /** A condition did not come true in time; the message says which, and what was the last obstacle. */
 export class DeadlineError extends Error {}
 
-const POLL_MS = 20;
+const PAUSE_MS_MIN = 20;
+const PAUSE_MS_MAX = 400;
+/** A poll takes CPU from the processes that it waits for, so the pause after it is this many times as long as the poll. */
+const PAUSE_FACTOR = 20;
 
 /**
- * Waits until `condition` gives true, asking every `pollMs`. A text in place of true says what is still missing, and so
+ * Waits until `condition` gives true, asking every `pollMs` if that is given. A text in place of true says what is still missing, and so
  * does an error that it throws; the last one is part of the message when `deadlineMs` are over (DeadlineError).
  */
 export async function waitUntil(
   what: string,
   deadlineMs: number,
   condition: () => Promise<true | string> | true | string,
-  pollMs = POLL_MS,
+  pollMs?: number,
 ): Promise<void> {
   const endMs = performance.now() + deadlineMs;
   for (;;) {
+    const startMs = performance.now();
     const missing = await obstacle(condition);
     if (missing === undefined) return;
     if (performance.now() >= endMs) throw new DeadlineError(`${what}: not within ${deadlineMs} ms; ${missing}`);
-    await pause(pollMs);
+    const slowedMs = PAUSE_FACTOR * (performance.now() - startMs);
+    await pause(pollMs ?? Math.max(PAUSE_MS_MIN, Math.min(slowedMs, PAUSE_MS_MAX)));
   }
 }
 

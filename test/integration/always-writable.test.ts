@@ -5,9 +5,9 @@ import { byMode } from '../run-mode.js';
 import { READY_MS, TestCluster, WATCHFUL } from './processes.js';
 
 const SEEN_MS = 180_000;
-const CLIENTS_A_NODE = byMode(3, 8);
+const CLIENTS_A_NODE = byMode(2, 8);
 /** Rounds of a client after the node was lost: the first are under way while it is still believed to be up. */
-const ROUNDS_AFTER = byMode(30, 100);
+const ROUNDS_AFTER = byMode(20, 100);
 
 for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
   test.serial(`clients of the other nodes see no error while one of three gets ${signal}`, async (t) => {

@@ -14,9 +14,16 @@ import { startAll } from '../../scripts/processes/local-nodes.js';
 import { freePorts } from '../../scripts/processes/ports.js';
 import { RedisServer } from '../../scripts/processes/redis-server.js';
 import { removeFolder } from '../../scripts/processes/remove-folder.js';
+import { byMode } from '../run-mode.js';
 import { PATIENT, READY_MS, TestCluster } from './processes.js';
 
-const LOAD: Load = { ...PLAIN, name: 'small', tests: ['SET', 'INCR', 'MSET', 'EVAL'], pipeline: 16, keys: 100 };
+const LOAD: Load = {
+  ...PLAIN,
+  name: 'small',
+  tests: byMode(['SET', 'EVAL'], ['SET', 'INCR', 'MSET', 'EVAL']),
+  pipeline: 16,
+  keys: 100,
+};
 const ALONE = ['--n', '1', '--r', '1', '--w', '1'];
 /** Patient: where many processes share a core a request may take long. */
 const CONTENDER = { name: 'single', nodeCount: 1, nodeArgs: [...ALONE, '--request-timeout-ms', '10000'] };
@@ -33,7 +40,7 @@ test('a node and redis-server take the same load in turn, and the CPU time of ea
   });
   await Promise.all([redis.ready(READY_MS), startAll(side.nodes, READY_MS)]);
   for (const { port } of [redis, ...side.nodes]) {
-    const { operationsPerSecond, p50Ms, p99Ms } = await runLoad(port, LOAD, 'EXEC', 500);
+    const { operationsPerSecond, p50Ms, p99Ms } = await runLoad(port, LOAD, 'EXEC', byMode(100, 500));
     t.true(operationsPerSecond > 0 && p50Ms > 0 && p99Ms >= p50Ms);
   }
   const contestants = [clusterContestant(side), redisContestant(redis)];
@@ -57,7 +64,7 @@ test('each row of queues measures its jobs once, and leaves no key behind', asyn
   const { port } = cluster.node(0);
   const load = GROUPS.get('queues')?.find(({ name }) => name === '{bull}');
   if (load === undefined) throw new Error('there is no such load');
-  for (const row of load.tests) {
+  for (const row of byMode(load.tests.slice(0, 1), load.tests)) {
     const seen: string[] = [];
     const look = async () =>
       seen.push(

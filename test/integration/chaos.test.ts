@@ -17,7 +17,7 @@ const FAULTS_MS = byMode(6_000, 60_000);
 const ELASTIC_MS = 60_000;
 const ROLLING_MS = 30_000;
 const PAUSES_MS = byMode(4_000, 20_000);
-const STRICT_MS = byMode(6_000, 30_000);
+const STRICT_MS = 30_000;
 const DEADLINE_MS = 1_200_000;
 
 test.serial('no acknowledged write is lost and all replicas are equal after faults on five real nodes', (t) =>
@@ -28,13 +28,13 @@ test.serial('no read goes back in time while several nodes at once stand still f
   endsWell(t, PAUSES, PAUSES_MS),
 );
 
-test.serial('strict keys behave as on one server amid all faults, and when all nodes are killed at once', (t) =>
-  endsWell(t, STRICT, STRICT_MS),
-);
-
-// The first long absence or disk loss of these modes comes only after many seconds. Their short forms are
-// `simulation/away-for-long.test.ts` and `elastic.test.ts`.
+// These modes need tens of seconds for their first long absence, disk loss or total outage. Their short forms are
+// `strict.test.ts`, `simulation/away-for-long.test.ts` and `elastic.test.ts`.
 if (IS_LONG_RUN) {
+  test.serial('strict keys behave as on one server amid all faults, and when all nodes are killed at once', (t) =>
+    endsWell(t, STRICT, STRICT_MS),
+  );
+
   test.serial(
     'what was deleted stays deleted while nodes are away for less and for more than deletes are remembered',
     (t) => endsWell(t, ROLLING, ROLLING_MS),

@@ -4,14 +4,15 @@ import type { Cluster } from 'ioredis';
 import { Redis } from 'ioredis';
 import { untilHealed } from '../../scripts/chaos/healing.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { byMode } from '../run-mode.js';
 import type { TestCluster } from './processes.js';
 
 const KEYS_A_LANE = 200;
 /**
- * So that the clients leave the machine to what they wait for. Twelve lanes still write and read four hundred times a second: each
+ * So that the clients leave the machine to what they wait for. In the long run twelve lanes still write and read four hundred times a second: each
  * partition that moves, of 256, meets some of that while it does.
  */
-const THINK_MS = 25;
+const THINK_MS = byMode(80, 25);
 const KEYS_A_READ = 200;
 const WORKED_MS = 180_000;
 const HEALED_MS = 240_000;

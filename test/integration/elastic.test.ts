@@ -10,7 +10,7 @@ import { TestCluster } from './processes.js';
 
 const LANES = byMode(4, 12);
 /** Keys that the clients write and read back between two steps of a test. */
-const ROUNDS = byMode(60, 500);
+const ROUNDS = byMode(30, 500);
 const FILLED_KEYS = byMode(2_000, 6_000);
 const WORKED_MS = 180_000;
 const PARTITIONS = byMode(64, 256);

@@ -6,13 +6,14 @@ import { Redis } from 'ioredis';
 import { ask } from '../../scripts/processes/ask.js';
 import { localNodes } from '../../scripts/processes/local-nodes.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { byMode } from '../run-mode.js';
 import { smallDisk } from '../unit/storage/small-disk.js';
 import { PATIENT, portPairs, READY_MS } from './processes.js';
 
 const DISK_MIB = 256;
 const AT_ONCE = 500;
 /** The longest that are journaled, and others. */
-const VALUE_BYTES = [1_900, 10_000];
+const VALUE_BYTES = byMode([10_000], [1_900, 10_000]);
 
 for (const valueBytes of VALUE_BYTES) {
   test.serial(

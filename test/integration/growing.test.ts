@@ -5,14 +5,15 @@ import { removeFolder } from '../../scripts/processes/remove-folder.js';
 import { waitUntil, within } from '../../scripts/processes/wait.js';
 import { gatherStatus } from '../../server/status/gather.js';
 import type { ClusterStatus } from '../../server/status/status-fields.js';
+import { byMode } from '../run-mode.js';
 import { basePort, type Launched, launchLine, launchLocalCluster } from './launched.js';
 import { READY_MS, temporaryFolder } from './processes.js';
 
 const MOVED_MS = 240_000;
 const TEST_MS = 900_000;
-const KEYS = 200;
+const KEYS = byMode(40, 200);
 /** What a person waits half a minute for. */
-const ENVIRONMENT = { CARTWHEEL_TRANSFER_SETTLE_MS: '1s' };
+const ENVIRONMENT = { CARTWHEEL_TRANSFER_SETTLE_MS: '1s', CARTWHEEL_PARTITIONS: byMode('32', '256') };
 
 interface Grown extends Launched {
   readonly base: number;

@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava';
 import { ask } from '../../scripts/processes/ask.js';
 import { removeFolder } from '../../scripts/processes/remove-folder.js';
 import { waitUntil, within } from '../../scripts/processes/wait.js';
-import { byMode } from '../run-mode.js';
+import { byMode, IS_LONG_RUN } from '../run-mode.js';
 import { launchLine } from './launched.js';
 import { portPairs, READY_MS, runProgram, STOP_MS, temporaryFolder } from './processes.js';
 
@@ -51,10 +51,12 @@ for (const line of byMode([Number.parseInt(process.versions.node, 10)], [20, 22,
   test.serial(`on Node.js ${line} the installed program has after a restart what was written before`, async (t) => {
     const place = join(folder, `${line}`);
     t.teardown(() => removeFolder(place));
-    await run(t, process.env.PATH ?? '', 'npm', 'install', '--prefix', place, `${NODE_PACKAGE}@${line}`);
+    // `npm test` uses the Node.js that runs it.
+    if (IS_LONG_RUN)
+      await run(t, process.env.PATH ?? '', 'npm', 'install', '--prefix', place, `${NODE_PACKAGE}@${line}`);
     const programs = join(place, 'node_modules', '.bin');
     const path = [join(place, 'bin'), programs, process.env.PATH].join(delimiter);
-    await run(t, path, 'npm', 'install', '--global', '--prefix', place, archive);
+    await run(t, path, 'npm', 'install', '--global', '--no-audit', '--no-fund', '--prefix', place, archive);
 
     const [ports] = await portPairs(1);
     const port = ports?.port ?? 0;

@@ -5,10 +5,10 @@ import { Cluster, Redis } from 'ioredis';
 import { byMode } from '../run-mode.js';
 import { cluster } from './shared-cluster.js';
 
-const KEYS = byMode(1_500, 10_000);
+const KEYS = byMode(600, 10_000);
 const LANES = 50;
-const KILL_AFTER = byMode(300, 2000);
-const REVIVE_AFTER = byMode(750, 5000);
+const KILL_AFTER = byMode(120, 2000);
+const REVIVE_AFTER = byMode(300, 5000);
 const VICTIM = 2;
 
 interface Kind {

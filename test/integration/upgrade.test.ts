@@ -21,7 +21,7 @@ const HALVES = [
   [0, 1],
   [2, 3],
 ];
-for (const old of HALVES) {
+for (const old of byMode(HALVES.slice(0, 1), HALVES)) {
   test.serial(
     `four nodes, of which ${old.join(' and ')} speak an older version, serve as one, and are upgraded one by one under load`,
     async (t) => {
@@ -32,14 +32,14 @@ for (const old of HALVES) {
       const clients = cluster.ports.map((port) => new Redis(port, '127.0.0.1'));
       const load = new ElasticLoad(clients, LANES);
       t.teardown(() => load.end());
-      await load.moreRounds(byMode(200, 1000));
+      await load.moreRounds(byMode(60, 1000));
       const versions = cluster.nodes.map((_, index) => (old.includes(index) ? OLDER : VERSION_MAX));
       await waitUntilSpoken(cluster, versions);
       for (const [index, client] of clients.entries()) {
         await load.remove(client);
         await cluster.restart(index, LATEST);
         load.add(new Redis(cluster.node(index).port, '127.0.0.1'));
-        await load.moreRounds(byMode(40, 200));
+        await load.moreRounds(byMode(20, 200));
       }
       await healed(t, cluster, load);
       await load.end();

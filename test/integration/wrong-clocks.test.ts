@@ -2,6 +2,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { ask } from '../../scripts/processes/ask.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { byMode } from '../run-mode.js';
 import { READY_MS, TestCluster } from './processes.js';
 
 const TEN_MINUTES_MS = 600_000;
@@ -21,7 +22,7 @@ function setClock(port: number, aheadMs: number): Promise<unknown> {
 /** Every key is written through each node in turn, and read through the others each time. */
 async function writesAreTaken(t: ExecutionContext, ports: readonly number[], name: string): Promise<void> {
   for (const [round, writer] of ports.entries()) {
-    for (let k = 0; k < 10; k++) {
+    for (let k = 0; k < byMode(4, 10); k++) {
       const [key, value] = [`shared:${k}`, `${name} ${round}`];
       t.is(await ask(writer, 'SET', key, value), 'OK');
       for (const reader of ports) t.is(await ask(reader, 'GET', key), value, `${key} through ${reader}`);
@@ -56,7 +57,10 @@ test('all clocks are set back by ten minutes, one after the other', async (t) =>
   await writesAreTaken(t, ports, 'after a restart with clocks that are right');
 });
 
-for (const aheadMs of [TEN_MINUTES_MS, TEN_YEARS_MS, -TEN_MINUTES_MS, -TEN_YEARS_MS]) {
+for (const aheadMs of byMode(
+  [TEN_YEARS_MS, -TEN_MINUTES_MS],
+  [TEN_MINUTES_MS, TEN_YEARS_MS, -TEN_MINUTES_MS, -TEN_YEARS_MS],
+)) {
   test(`one clock is set by ${aheadMs / 60_000} minutes, and is right again later`, async (t) => {
     const cluster = await started(t);
     const { ports } = cluster;

@@ -2,9 +2,9 @@ import { byMode } from '../../run-mode.js';
 import type { TestCluster } from '../processes.js';
 
 /** Rounds that pass before the node is killed, and before it is started again. */
-const KILL_AFTER = byMode(20, 50);
-const REVIVE_AFTER = byMode(60, 150);
-export const ROUNDS = byMode(100, 300);
+const KILL_AFTER = byMode(10, 50);
+const REVIVE_AFTER = byMode(35, 150);
+export const ROUNDS = byMode(60, 300);
 const LANES = 10;
 
 /**

@@ -169,6 +169,8 @@ export class LiveServer {
 /** Sends inline commands; an `ECHO` behind each marks where its reply ends, so that no reply needs to be understood. */
 export class RawClient {
   #received = '';
+  /** The end of `#received`. Searching all of a long reply after each chunk would take quadratic time. */
+  #unsearched = '';
   #isEnded = false;
   #marks = 0;
   #wake: () => void = () => undefined;
@@ -177,6 +179,7 @@ export class RawClient {
     socket.setEncoding('latin1');
     socket.on('data', (text: string) => {
       this.#received += text;
+      this.#unsearched += text;
       this.#wake();
     });
     const ended = (): void => {
@@ -201,7 +204,11 @@ export class RawClient {
     const mark = `mark-${this.#marks++}`;
     this.socket.write(`${line}${CRLF}ECHO ${mark}${CRLF}`, 'latin1');
     const end = `$${mark.length}${CRLF}${mark}${CRLF}`;
-    await this.#until(() => this.#received.includes(end) || this.#isEnded);
+    await this.#until(() => {
+      if (this.#unsearched.includes(end) || this.#isEnded) return true;
+      this.#unsearched = this.#unsearched.slice(-end.length);
+      return false;
+    });
     const at = this.#received.indexOf(end);
     if (at < 0) throw new Error(`no answer to '${line}' but: ${this.#received}`);
     const reply = this.#received.slice(0, at);

@@ -105,12 +105,14 @@ test.serial('what a client sends around a request for many long values takes eff
 /** Sends bytes, and gives what has arrived once it ends with `end`. */
 async function exchange(client: RawClient, request: Buffer | string, end: string): Promise<string> {
   let received = '';
+  let tail = '';
   const keep = (text: string): void => {
     received += text;
+    tail = (tail + text).slice(-end.length);
   };
   client.socket.on('data', keep);
   client.socket.write(request);
-  while (!received.endsWith(end)) await new Promise((resolve) => client.socket.once('data', resolve));
+  while (tail !== end) await new Promise((resolve) => client.socket.once('data', resolve));
   client.socket.off('data', keep);
   return received;
 }

@@ -1,6 +1,7 @@
 /** Many requests on one connection: they are answered, and take effect, in their order. */
 import { setImmediate } from 'node:timers/promises';
 import test from 'ava';
+import { byMode } from '../../run-mode.js';
 import { Prng } from '../../simulation/prng.js';
 import { bulk, LiveServer } from './live-server.js';
 
@@ -47,7 +48,7 @@ test('what a client does to a key in a pipeline takes effect in its order, withi
   );
   const written = new Map(keys.map((key): [string, number[]] => [key, []]));
   const asked: string[] = [];
-  for (let value = 0; value < 400; value++) {
+  for (let value = 0; value < byMode(150, 400); value++) {
     const chosen = [...new Set([random.pick(keys), random.pick(keys)])];
     for (const key of chosen) written.get(key)?.push(value);
     const kind = random.below(10);

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { byMode } from '../../../run-mode.js';
 import { bulks, LiveServer } from '../live-server.js';
 
 const ADDED_AT_ONCE = 1_000;
@@ -9,7 +10,7 @@ test('while a command changes many elements, others of that key wait, and those 
   const clients = await Promise.all([...cluster, ...cluster].map((server) => server.connect()));
   const removers = clients.slice(0, 3);
   const [first, second, third] = clients.slice(3);
-  const count = 60_000;
+  const count = byMode(20_000, 60_000);
   for (let from = 0; from < count; from += ADDED_AT_ONCE) {
     const members = Array.from({ length: ADDED_AT_ONCE }, (_, at) => [`${from + at}`, `m${from + at}`]);
     t.is(await first?.ask(bulks('ZADD', 'many', ...members.flat())), `:${ADDED_AT_ONCE}\r\n`);

@@ -1,8 +1,9 @@
 /** Commands on collections with more elements than a function of JavaScript takes as arguments. */
 import test from 'ava';
+import { byMode } from '../../../run-mode.js';
 import { bulks, LiveServer } from '../live-server.js';
 
-const ELEMENTS = 130_000;
+const ELEMENTS = byMode(20_000, 130_000);
 const ELEMENTS_A_COMMAND = 10_000;
 const FIELDS_A_COMMAND = 1_000;
 
