@@ -11,11 +11,12 @@ import type { NodeProcess } from '../../scripts/processes/node-process.js';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/processes/node-start.js';
 import { removeFolder } from '../../scripts/processes/remove-folder.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
-import { byMode } from '../run-mode.js';
 import { PATIENT, portPairs, READY_MS, runProgram, STOP_MS, TestCluster, temporaryFolder } from './processes.js';
+import { byMode } from '../run-mode.js';
 
 const HEAL_MS = 240_000;
-const KEYS = byMode(60, 300);
+/** Enough that the flipped values share no table block with the node's metadata, without which it refuses to start. */
+const KEYS = 300;
 /** Random text, which is stored as it is: it does not compress. Short values are written to the journal, long ones to value files. */
 const SHORT_BYTES = 300;
 const LONG_BYTES = 3_000;
