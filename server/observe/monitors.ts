@@ -10,7 +10,8 @@ const MS_PER_S = 1000;
 const US_DIGITS = 6;
 
 interface Caller {
-  readonly db: number;
+  /** The database number that the client selected. After `SWAPDB` the stored one differs. */
+  readonly selected: number;
   readonly address: string;
 }
 
@@ -61,10 +62,10 @@ export class Monitors {
     }
   }
 
-  #line({ db, address }: Caller, args: readonly Buffer[]): string {
+  #line({ selected, address }: Caller, args: readonly Buffer[]): string {
     const us = Math.trunc(this.clock.nowMs() * MS_PER_S);
     const seconds = Math.trunc(us / MS_PER_S / MS_PER_S);
     const fraction = String(us % (MS_PER_S * MS_PER_S)).padStart(US_DIGITS, '0');
-    return `${seconds}.${fraction} [${db} ${address}] ${args.map(quoted).join(' ')}`;
+    return `${seconds}.${fraction} [${selected} ${address}] ${args.map(quoted).join(' ')}`;
   }
 }

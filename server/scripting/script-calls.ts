@@ -97,7 +97,7 @@ export class ScriptCalls implements ScriptHost {
     if (this.#server.events.areOn) connection.session = this.#server.events.watched(connection, command);
     (command.row.run as Handler)({ server: this.#server, connection, args, slot });
     this.#selected = connection.selected;
-    const { db } = connection;
+    const db = connection.selected;
     connection.session = session;
     connection.selected = selected;
     connection.outbox = outbox;

@@ -44,7 +44,7 @@ export class ScriptRecord {
       this.#errors.push(error);
     }
     const { monitors } = this.#server;
-    if (monitors.isOn) this.#shown.push(() => monitors.feed({ db, address: LUA }, command, args));
+    if (monitors.isOn) this.#shown.push(() => monitors.feed({ selected: db, address: LUA }, command, args));
   }
 
   /** The script has ended. `by`: the command that ran it. */

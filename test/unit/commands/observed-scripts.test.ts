@@ -21,6 +21,16 @@ test('MONITOR shows what a script calls behind the script, once, though it may b
   t.deepEqual(seen.slice(1, 6), ['0 client eval', '0 lua set', '3 lua select', '3 lua get', '0 client echo']);
 });
 
+test('MONITOR shows the selected database number after SWAPDB', async (t) => {
+  const [monitor, client] = await Promise.all([t.context.connect(), t.context.connect()]);
+  await client.ask('SWAPDB 0 5');
+  await monitor.ask('MONITOR');
+  await client.ask(`EVAL "return redis.call('get', 'a')" 0`);
+  const lines = await monitor.ask('PING');
+  t.regex(lines, /\[0 127\S+\] "EVAL"/);
+  t.regex(lines, /\[0 lua\] "get"/);
+});
+
 test('INFO counts what a script calls once, and its errors once', async (t) => {
   const client = await t.context.connect();
   for (const script of [
