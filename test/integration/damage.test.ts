@@ -12,7 +12,6 @@ import { NODE_PROGRAM, nodeFlags } from '../../scripts/processes/node-start.js';
 import { removeFolder } from '../../scripts/processes/remove-folder.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
 import { PATIENT, portPairs, READY_MS, runProgram, STOP_MS, TestCluster, temporaryFolder } from './processes.js';
-import { byMode } from '../run-mode.js';
 
 const HEAL_MS = 240_000;
 /** Enough that the flipped values share no table block with the node's metadata, without which it refuses to start. */

@@ -9,10 +9,9 @@ import { FileParser } from '../../../server/rdb/file-parser.js';
 import { sealed } from '../../../server/rdb/payload.js';
 import { dumped, restored } from '../../../server/rdb/value-payload.js';
 import { RDB_VERSION } from '../../../server/rdb/versioned-payload.js';
-import { byMode } from '../../run-mode.js';
 import { bulk, LiveServer } from './live-server.js';
 
-const LONG = byMode(20_000, 100_000);
+const LONG = 100_000;
 const AT_ONCE = 5_000;
 /** So far apart that the last is near the highest index. */
 const APART = 184_467_440_737_095n;
