@@ -36,7 +36,7 @@ if (IS_LONG_RUN) {
   );
 
   test.serial(
-    'what was deleted stays deleted while nodes are away for less and for more than deletes are remembered',
+    'deleted keys stay deleted while nodes are down for less and for more than the tombstone grace period',
     (t) => endsWell(t, ROLLING, ROLLING_MS),
   );
 

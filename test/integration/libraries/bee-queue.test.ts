@@ -49,48 +49,45 @@ test.serial('Bee-Queue: jobs come in their order, and delayed ones after their t
   });
 });
 
-test.serial(
-  'Bee-Queue: clients of other nodes hear what becomes of a job, which is tried again if it fails',
-  async (t) => {
-    const [queue, listener, worker] = [
-      await open(t, 'events', 0),
-      await open(t, 'events', 1),
-      await open(t, 'events', 2),
-    ];
-    const heard: string[] = [];
-    listener.on('job progress', (id, progress) => heard.push(`${id} has done ${progress}`));
-    listener.on('job retrying', (id, error) => heard.push(`${id} again: ${error.message}`));
-    listener.on('job failed', (id, error) => heard.push(`${id} failed: ${error.message}`));
-    listener.on('job succeeded', (id, result) => heard.push(`${id} gave ${result}`));
+test.serial('Bee-Queue: clients of other nodes receive a job’s events, and a failed job is retried', async (t) => {
+  const [queue, listener, worker] = [
+    await open(t, 'events', 0),
+    await open(t, 'events', 1),
+    await open(t, 'events', 2),
+  ];
+  const heard: string[] = [];
+  listener.on('job progress', (id, progress) => heard.push(`${id} has done ${progress}`));
+  listener.on('job retrying', (id, error) => heard.push(`${id} again: ${error.message}`));
+  listener.on('job failed', (id, error) => heard.push(`${id} failed: ${error.message}`));
+  listener.on('job succeeded', (id, result) => heard.push(`${id} gave ${result}`));
 
-    const tries = new Map<string, number>();
-    worker.process(async (job) => {
-      const before = tries.get(job.id) ?? 0;
-      tries.set(job.id, before + 1);
-      await job.reportProgress(before + 1);
-      if (before < 2) throw new Error('not yet');
-      return job.data;
-    });
-    await queue.createJob('x').setId('hard').retries(2).backoff('fixed', 10).save();
-    await waitUntil('it succeeds', READY_MS, () => heard.length === 6 || heard.join());
-    await queue.createJob('y').setId('hopeless').save();
-    await waitUntil('it fails', READY_MS, () => heard.length === 8 || heard.join());
-    t.deepEqual(heard, [
-      'hard has done 1',
-      'hard again: not yet',
-      'hard has done 2',
-      'hard again: not yet',
-      'hard has done 3',
-      'hard gave x',
-      'hopeless has done 1',
-      'hopeless failed: not yet',
-    ]);
-    const [failed] = await listener.getJobs('failed', { size: 10 });
-    t.is(failed?.id, 'hopeless');
-    await listener.removeJob('hopeless');
-    t.is<unknown, null>(await queue.getJob('hopeless'), null);
-  },
-);
+  const tries = new Map<string, number>();
+  worker.process(async (job) => {
+    const before = tries.get(job.id) ?? 0;
+    tries.set(job.id, before + 1);
+    await job.reportProgress(before + 1);
+    if (before < 2) throw new Error('not yet');
+    return job.data;
+  });
+  await queue.createJob('x').setId('hard').retries(2).backoff('fixed', 10).save();
+  await waitUntil('it succeeds', READY_MS, () => heard.length === 6 || heard.join());
+  await queue.createJob('y').setId('hopeless').save();
+  await waitUntil('it fails', READY_MS, () => heard.length === 8 || heard.join());
+  t.deepEqual(heard, [
+    'hard has done 1',
+    'hard again: not yet',
+    'hard has done 2',
+    'hard again: not yet',
+    'hard has done 3',
+    'hard gave x',
+    'hopeless has done 1',
+    'hopeless failed: not yet',
+  ]);
+  const [failed] = await listener.getJobs('failed', { size: 10 });
+  t.is(failed?.id, 'hopeless');
+  await listener.removeJob('hopeless');
+  t.is<unknown, null>(await queue.getJob('hopeless'), null);
+});
 
 test.serial('Bee-Queue: a job goes on with another worker when its own is killed', async (t) => {
   const queue = await open(t, 'orphans', 0);

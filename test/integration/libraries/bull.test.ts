@@ -48,7 +48,7 @@ test.serial('Bull: jobs come by priority, then in their order, and delayed ones 
   t.true(processedOn >= late.timestamp + DELAY_MS);
 });
 
-test.serial('Bull: clients of other nodes hear what becomes of a job, which is tried again if it fails', async (t) => {
+test.serial('Bull: clients of other nodes receive a job’s events, and a failed job is retried', async (t) => {
   const [queue, listener] = [open(t, 'events', 0), open(t, 'events', 1)];
   const heard: string[] = [];
   listener.on('global:progress', (_, progress) => heard.push(`progress ${progress}`));

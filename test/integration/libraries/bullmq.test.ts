@@ -68,43 +68,40 @@ test.serial('BullMQ: jobs come by priority, then in their order, and delayed one
   t.true(processedOn >= late.timestamp + DELAY_MS);
 });
 
-test.serial(
-  'BullMQ: clients of other nodes hear what becomes of a job, which is tried again if it fails',
-  async (t) => {
-    const queue = openQueue(t, 'events', 0);
-    const events = await openEvents(t, 'events', 1);
-    const heard: string[] = [];
-    events.on('progress', ({ data }) => heard.push(`progress ${String(data)}`));
-    events.on('failed', ({ failedReason }) => heard.push(`failed: ${failedReason}`));
-    events.on('completed', ({ returnvalue }) => heard.push(`completed: ${JSON.stringify(returnvalue)}`));
+test.serial('BullMQ: clients of other nodes receive a job’s events, and a failed job is retried', async (t) => {
+  const queue = openQueue(t, 'events', 0);
+  const events = await openEvents(t, 'events', 1);
+  const heard: string[] = [];
+  events.on('progress', ({ data }) => heard.push(`progress ${String(data)}`));
+  events.on('failed', ({ failedReason }) => heard.push(`failed: ${failedReason}`));
+  events.on('completed', ({ returnvalue }) => heard.push(`completed: ${JSON.stringify(returnvalue)}`));
 
-    work(t, 'events', 2, async (job) => {
-      await job.updateProgress(job.attemptsMade);
-      await job.log(`try ${job.attemptsMade}`);
-      if (job.attemptsMade < 2) throw new Error('not yet');
-      return job.data;
-    });
-    const job = await queue.add('hard', { of: 'mine' }, { attempts: 3, backoff: { type: 'fixed', delay: 1 } });
-    t.deepEqual(await job.waitUntilFinished(events), { of: 'mine' });
-    t.deepEqual((await queue.getJobLogs(job.id ?? '')).logs, ['try 0', 'try 1', 'try 2']);
-    const hopeless = await queue.add('hopeless', {});
-    await t.throwsAsync(hopeless.waitUntilFinished(events), { message: 'not yet' });
-    await waitUntil('all is heard', READY_MS, () => heard.length === 6 || heard.join());
-    t.deepEqual(heard, [
-      'progress 0',
-      'progress 1',
-      'progress 2',
-      'completed: {"of":"mine"}',
-      'progress 0',
-      'failed: not yet',
-    ]);
-    t.deepEqual(
-      (await queue.getFailed()).map(({ id }) => id),
-      [hopeless.id],
-    );
-    t.deepEqual(await queue.clean(0, 10, 'completed'), [job.id]);
-  },
-);
+  work(t, 'events', 2, async (job) => {
+    await job.updateProgress(job.attemptsMade);
+    await job.log(`try ${job.attemptsMade}`);
+    if (job.attemptsMade < 2) throw new Error('not yet');
+    return job.data;
+  });
+  const job = await queue.add('hard', { of: 'mine' }, { attempts: 3, backoff: { type: 'fixed', delay: 1 } });
+  t.deepEqual(await job.waitUntilFinished(events), { of: 'mine' });
+  t.deepEqual((await queue.getJobLogs(job.id ?? '')).logs, ['try 0', 'try 1', 'try 2']);
+  const hopeless = await queue.add('hopeless', {});
+  await t.throwsAsync(hopeless.waitUntilFinished(events), { message: 'not yet' });
+  await waitUntil('all is heard', READY_MS, () => heard.length === 6 || heard.join());
+  t.deepEqual(heard, [
+    'progress 0',
+    'progress 1',
+    'progress 2',
+    'completed: {"of":"mine"}',
+    'progress 0',
+    'failed: not yet',
+  ]);
+  t.deepEqual(
+    (await queue.getFailed()).map(({ id }) => id),
+    [hopeless.id],
+  );
+  t.deepEqual(await queue.clean(0, 10, 'completed'), [job.id]);
+});
 
 test.serial('BullMQ: jobs repeat, keep to a limit, and stop while their queue is paused', async (t) => {
   const queue = openQueue(t, 'repeated', 0);

@@ -9,7 +9,7 @@ function open(t: ExecutionContext, index: number): RedisPubSub {
   return pubsub;
 }
 
-test('graphql-subscriptions: whoever has subscribed hears what is published through another node', async (t) => {
+test('graphql-subscriptions: a subscriber receives what is published through another node', async (t) => {
   const [first, second] = [open(t, 0), open(t, 1)];
   const heard: unknown[] = [];
   const id = await first.subscribe('comments', (comment) => heard.push(comment));

@@ -31,7 +31,7 @@ const AUTOMATIC = [
 
 for (const { name, connect } of AUTOMATIC) {
   test.serial(
-    `ioredis: commands of one turn go out as one pipeline to ${name}, and each gets its own reply`,
+    `ioredis: commands of one tick go out as one pipeline to ${name}, and each gets its own reply`,
     async (t) => {
       const client = connect(t);
       const indexes = [...Array(MANY).keys()];
@@ -77,7 +77,7 @@ for (const { name, connect } of AUTOMATIC) {
   });
 }
 
-test.serial('ioredis: a prefix stands before all keys, and nowhere else', async (t) => {
+test.serial('ioredis: keyPrefix applies to all keys, and to nothing else', async (t) => {
   const client = open(t, 0, { keyPrefix: 'app:' });
   const bare = open(t, 1, {});
   await client.mset('a', '1', 'b', '2');

@@ -134,25 +134,22 @@ test.serial('node-redis: a plain client goes on while another node is killed and
   });
 });
 
-test.serial(
-  'node-redis: what is added while a node is killed adds up, but for what nobody knows the end of',
-  async (t) => {
-    const client = await openClient(t, 0);
-    let unknown = 0;
-    let added = 0;
-    await throughAKill(cluster, VICTIM, async () => {
-      try {
-        await client.incr('kept:count');
-        added++;
-      } catch (error) {
-        t.regex(String(error), /INDOUBT .* may still persist/);
-        unknown++;
-      }
-    });
-    const count = Number(await client.get('kept:count'));
-    t.true(count >= added && count <= added + unknown, `${count} of ${added} and perhaps ${unknown}`);
-  },
-);
+test.serial('node-redis: increments add up while a node is killed, except those in doubt', async (t) => {
+  const client = await openClient(t, 0);
+  let unknown = 0;
+  let added = 0;
+  await throughAKill(cluster, VICTIM, async () => {
+    try {
+      await client.incr('kept:count');
+      added++;
+    } catch (error) {
+      t.regex(String(error), /INDOUBT .* may still persist/);
+      unknown++;
+    }
+  });
+  const count = Number(await client.get('kept:count'));
+  t.true(count >= added && count <= added + unknown, `${count} of ${added} and perhaps ${unknown}`);
+});
 
 test.serial('node-redis: a cluster client goes on while a node is killed and comes back', async (t) => {
   // It tells of the connection that broke.

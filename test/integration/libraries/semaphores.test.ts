@@ -68,7 +68,7 @@ const KINDS = [
 
 for (const { name, holders, make } of KINDS) {
   test.serial(
-    `redis-semaphore: a ${name} that is full takes another only after one has let go, through any node`,
+    `redis-semaphore: a ${name} that is full admits a client only after a release, through any node`,
     async (t) => {
       const tries = Array.from({ length: holders + 3 }, (_, index) => make(open(t, index), name, ONCE));
       const taken = await Promise.all(tries.map((one) => one.tryAcquire()));
@@ -84,7 +84,7 @@ for (const { name, holders, make } of KINDS) {
     },
   );
 
-  test.serial(`redis-semaphore: whoever holds a ${name} can hand it over, and nobody else`, async (t) => {
+  test.serial(`redis-semaphore: only the holder of a ${name} can transfer it`, async (t) => {
     const key = `${name} to hand over`;
     const held = make(open(t, 0), key, PATIENT);
     await held.acquire();

@@ -45,7 +45,7 @@ for (const isSharded of [false, true]) {
   });
 }
 
-test.serial('Socket.IO: clients hear of each other again after a node was killed and is back', async (t) => {
+test.serial('Socket.IO: clients receive each other’s events again after a node was killed and is back', async (t) => {
   const [first, second] = await Promise.all([serve(t, VICTIM, false), serve(t, 1, false)]);
   const { heard } = await joinRoom(t, first.port, 'room');
   /** Emits until one is heard: what is emitted while nobody listens is lost, as with Redis. */
