@@ -8,11 +8,20 @@ function rank(path) {
   return 2 * ORDER.findIndex((folder) => path.includes(folder)) - (isGroup ? 1 : 0);
 }
 
+/** Test processes are short-lived: a large young heap from the start and a later optimising compiler save a sixth of their CPU time. */
+const V8_FLAGS = [
+  '--min-semi-space-size=16',
+  '--single-threaded-gc',
+  // Node 20 counts bytecode, later versions count calls.
+  process.versions.node.startsWith('20.') ? '--interrupt-budget=1000000' : '--invocation-count-for-turbofan=24000',
+];
+
 export default {
   // `npm test` writes the groups, and names the files to run: see scripts/test-groups.mjs.
   files: ['dist/test/**/*.{test,group}.js'],
   require: ['./dist/test/seed-properties.js'],
   workerThreads: false,
+  nodeArguments: V8_FLAGS,
   // Tests of processes wait much of the time, so more files than cores are needed to keep the cores busy.
   concurrency: availableParallelism() + 2,
   // This ends a run that hangs; it is no limit on speed. On a busy machine one simulation may be silent for minutes.
