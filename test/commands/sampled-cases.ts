@@ -3,9 +3,9 @@ import { Prng } from '../simulation/prng.js';
 import type { Case } from './case.js';
 
 /** For the first comparison of a family. Only families that are generated from combinations of arguments have more steps. */
-export const THOROUGH_STEPS = 600;
+export const THOROUGH_STEPS = 400;
 /** For a test that repeats the family in another setup. */
-const REPEATED_STEPS = 30;
+const REPEATED_STEPS = 15;
 
 /** A sample of about `stepsMax` steps from the cases of a family. The long run gets all cases. */
 export function sampledCases(cases: readonly Case[], stepsMax = REPEATED_STEPS): readonly Case[] {

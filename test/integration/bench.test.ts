@@ -14,6 +14,7 @@ import { startAll } from '../../scripts/processes/local-nodes.js';
 import { freePorts } from '../../scripts/processes/ports.js';
 import { RedisServer } from '../../scripts/processes/redis-server.js';
 import { removeFolder } from '../../scripts/processes/remove-folder.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { PATIENT, READY_MS, TestCluster } from './processes.js';
 
@@ -89,7 +90,7 @@ test('a revision that git does not know is refused with its name', async (t) => 
   t.regex(error?.message ?? '', /'no-such-revision'/);
 });
 
-test('strict keys are measured beside the available kind, and beside Redis with WAIT', async (t) => {
+longTest('strict keys are measured beside the available kind, and beside Redis with WAIT', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
   const rivals = await strictRivals(folder, PATIENT);
   t.teardown(() => {

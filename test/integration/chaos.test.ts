@@ -9,14 +9,15 @@ import { ROLLING } from '../../scripts/chaos/rolling.js';
 import { runChaos } from '../../scripts/chaos/run-chaos.js';
 import { faultsMode } from '../../scripts/chaos/schedule.js';
 import { STRICT } from '../../scripts/chaos/strict.js';
-import { byMode, IS_LONG_RUN } from '../run-mode.js';
+import { longTest } from '../long-test.js';
+import { byMode } from '../run-mode.js';
 import { portPairs, temporaryFolder } from './processes.js';
 
 const NODES = 5;
 const FAULTS_MS = byMode(6_000, 60_000);
 const ELASTIC_MS = 60_000;
 const ROLLING_MS = 30_000;
-const PAUSES_MS = byMode(4_000, 20_000);
+const PAUSES_MS = 20_000;
 const STRICT_MS = 30_000;
 const DEADLINE_MS = 1_200_000;
 
@@ -24,26 +25,23 @@ test.serial('no acknowledged write is lost and all replicas are equal after faul
   endsWell(t, faultsMode(true), FAULTS_MS),
 );
 
-test.serial('no read goes back in time while several nodes at once stand still for a moment', (t) =>
+longTest('no read goes back in time while several nodes at once stand still for a moment', (t) =>
   endsWell(t, PAUSES, PAUSES_MS),
 );
 
 // These modes need tens of seconds for their first long absence, disk loss or total outage. Their short forms are
 // `strict.test.ts`, `simulation/away-for-long.test.ts` and `elastic.test.ts`.
-if (IS_LONG_RUN) {
-  test.serial('strict keys behave as on one server amid all faults, and when all nodes are killed at once', (t) =>
-    endsWell(t, STRICT, STRICT_MS),
-  );
+longTest('strict keys behave as on one server amid all faults, and when all nodes are killed at once', (t) =>
+  endsWell(t, STRICT, STRICT_MS),
+);
 
-  test.serial(
-    'deleted keys stay deleted while nodes are down for less and for more than the tombstone grace period',
-    (t) => endsWell(t, ROLLING, ROLLING_MS),
-  );
+longTest('deleted keys stay deleted while nodes are down for less and for more than the tombstone grace period', (t) =>
+  endsWell(t, ROLLING, ROLLING_MS),
+);
 
-  test.serial('no acknowledged write is lost while nodes join, leave and are replaced amid the faults', (t) =>
-    endsWell(t, ELASTIC, ELASTIC_MS),
-  );
-}
+longTest('no acknowledged write is lost while nodes join, leave and are replaced amid the faults', (t) =>
+  endsWell(t, ELASTIC, ELASTIC_MS),
+);
 
 async function endsWell(t: ExecutionContext, mode: Mode, durationMs: number): Promise<void> {
   t.timeout(DEADLINE_MS);

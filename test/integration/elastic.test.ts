@@ -4,6 +4,7 @@ import { Cluster, Redis } from 'ioredis';
 import { Primaries } from '../../scripts/chaos/replica-digests.js';
 import { ask, connectedPeers, infoField } from '../../scripts/processes/ask.js';
 import { pause, waitUntil } from '../../scripts/processes/wait.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { ElasticLoad, healed } from './elastic-load.js';
 import { TestCluster } from './processes.js';
@@ -75,7 +76,7 @@ test.serial('a new node takes the place of a dead one', async (t) => {
   await endsWell(t, cluster, load);
 });
 
-test.serial('a fresh node and a cluster meet', async (t) => {
+longTest('a fresh node and a cluster meet', async (t) => {
   const cluster = await start(t);
   const load = loadThrough(t, cluster);
   await load.moreRounds(ROUNDS);
@@ -90,7 +91,7 @@ test.serial('a fresh node and a cluster meet', async (t) => {
   t.deepEqual(await tokensOf(node.port), [QUARTER, QUARTER, QUARTER, QUARTER]);
 });
 
-test.serial(
+longTest(
   'a join goes on where it stopped when the joiner, and then one that it receives from, is killed',
   async (t) => {
     const cluster = await start(t, 3, ['--background-rate-max', '500', '--background-rate-min', '500']);
@@ -116,7 +117,7 @@ test.serial(
   },
 );
 
-test.serial('ioredis Cluster works on while three nodes become five and then four', async (t) => {
+longTest('ioredis Cluster works on while three nodes become five and then four', async (t) => {
   const cluster = await start(t);
   const client = new Cluster(
     cluster.ports.map((port) => ({ host: '127.0.0.1', port })),

@@ -4,6 +4,7 @@ import { Redis } from 'ioredis';
 import { ask } from '../../scripts/processes/ask.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
 import type { BigKeysReport, HistoryReport, Report } from '../../server/insight/report-fields.js';
+import { longTest } from '../long-test.js';
 import { TestCluster } from './processes.js';
 
 const SEEN_MS = 180_000;
@@ -90,7 +91,7 @@ test.serial('HISTORY adds up the nodes, and marks what became of them', async (t
   t.deepEqual(marksOf(end, fourthId).sort(), ['joined', 'left', 'started']);
 });
 
-test.serial(
+longTest(
   'BIGKEYS has each key once, of more than memory takes, with a node dead and after a restart of all',
   async (t) => {
     const cluster = await TestCluster.start({ args: ['--maxmemory', '8mb'] });

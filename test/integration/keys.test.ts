@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { ask, infoField } from '../../scripts/processes/ask.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { pause, waitUntil } from '../../scripts/processes/wait.js';
 import { byMode } from '../run-mode.js';
 import { TestCluster } from './processes.js';
 import { redisCliText } from './redis-cli.js';
@@ -24,6 +24,7 @@ const MOVES_SOON = [
 const STAY = Array.from({ length: byMode(300, 2_000) }, (_, index) => `stay:${index}`);
 const COME_AND_GO = byMode(30, 300);
 const AT_ONCE = 100;
+const THINK_MS = byMode(300, 0);
 
 test.serial(
   'SCAN gives every key that stays, each step through another node, while a node joins and another leaves',
@@ -39,6 +40,7 @@ test.serial(
         const keys = Array.from({ length: COME_AND_GO }, (_, index) => `goes:${round % 3}:${index}`);
         await writeAll(second, keys);
         await eachOf(keys, (key) => second?.del(key));
+        await pause(THINK_MS);
       }
     })();
     const missing: string[] = [];
@@ -50,6 +52,7 @@ test.serial(
           50,
         );
         missing.push(...STAY.filter((key) => !seen.has(key)));
+        await pause(THINK_MS);
       }
     })();
     const joiner = await cluster.join();

@@ -3,6 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { ask, connectedPeers, infoField } from '../../scripts/processes/ask.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { longTest } from '../long-test.js';
 import { READY_MS, TestCluster, WATCHFUL } from './processes.js';
 
 const KEYS = 60;
@@ -65,7 +66,7 @@ test.serial('reads do not wait for a replica that stands still and counts as rea
   t.true(hedged > 0);
 });
 
-test.serial('nor do reads that another node coordinates, the one that stands still perhaps', async (t) => {
+longTest('nor do reads that another node coordinates, the one that stands still perhaps', async (t) => {
   const cluster = await start(t, 5);
   await whileFrozen(t, cluster, read);
 });

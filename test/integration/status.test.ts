@@ -6,6 +6,7 @@ import { NODE_PROGRAM, nodeFlags } from '../../scripts/processes/node-start.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
 import type { StatusReport } from '../../server/insight/status-report.js';
 import type { ClusterStatus } from '../../server/status/status-fields.js';
+import { longTest } from '../long-test.js';
 import { READY_MS, runProgram, TestCluster } from './processes.js';
 
 const CALM = /^all is well\ncluster as .* sees it: 3 nodes, 256 partitions, 20 keys, nothing moves/;
@@ -62,30 +63,27 @@ test.serial('DYNAMO STATUS has the verdict of cartwheel status, and what each no
   t.is(told.ring.short.length, told.partitions);
 });
 
-test.serial(
-  'a node that comes back catches up until it has what it missed, also what no hint was kept of',
-  async (t) => {
-    const cluster = await TestCluster.start({ args: ['--hint-bytes-max', '1mb'] });
-    t.teardown(() => cluster.close());
-    const [port = 0] = cluster.ports;
-    await cluster.node(2).kill();
-    const client = new Redis({ port });
-    const keys = Array.from({ length: 8000 }, (_, k) => `k${k}`);
-    await Promise.all(keys.map((key) => client.set(key, 'v')));
-    t.notRegex(await client.info('healing'), /^hints_dropped_full:0\r?$/m);
-    await cluster.revive(2);
-    await waitUntil('it has caught up', READY_MS, async () => {
-      const { output } = await runProgram(process.execPath, [...STATUS, '--port', port, '--json']);
-      const { nodes } = JSON.parse(output) as ClusterStatus;
-      return nodes.every(({ reachable, catchesUp }) => reachable && catchesUp === false) || output;
-    });
-    for (const key of keys.filter((_, k) => k % 40 === 0)) {
-      const versions = (await client.call('DYNAMO', 'VERSIONS', key)) as unknown[];
-      t.is(versions[versions.indexOf('equal') + 1], 1, key);
-    }
-    client.disconnect();
-  },
-);
+longTest('a node that comes back catches up until it has what it missed, also what no hint was kept of', async (t) => {
+  const cluster = await TestCluster.start({ args: ['--hint-bytes-max', '1mb'] });
+  t.teardown(() => cluster.close());
+  const [port = 0] = cluster.ports;
+  await cluster.node(2).kill();
+  const client = new Redis({ port });
+  const keys = Array.from({ length: 8000 }, (_, k) => `k${k}`);
+  await Promise.all(keys.map((key) => client.set(key, 'v')));
+  t.notRegex(await client.info('healing'), /^hints_dropped_full:0\r?$/m);
+  await cluster.revive(2);
+  await waitUntil('it has caught up', READY_MS, async () => {
+    const { output } = await runProgram(process.execPath, [...STATUS, '--port', port, '--json']);
+    const { nodes } = JSON.parse(output) as ClusterStatus;
+    return nodes.every(({ reachable, catchesUp }) => reachable && catchesUp === false) || output;
+  });
+  for (const key of keys.filter((_, k) => k % 40 === 0)) {
+    const versions = (await client.call('DYNAMO', 'VERSIONS', key)) as unknown[];
+    t.is(versions[versions.indexOf('equal') + 1], 1, key);
+  }
+  client.disconnect();
+});
 
 test.serial('status --watch shows a node that dies, and ends with 0 on Ctrl-C', async (t) => {
   const cluster = await TestCluster.start();

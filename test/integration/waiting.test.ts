@@ -2,6 +2,7 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { byMode } from '../run-mode.js';
 import { READY_MS, TestCluster, WATCHFUL } from './processes.js';
 
 const SEEN_MS = 180_000;
@@ -11,7 +12,7 @@ const WORKERS_A_NODE = 6;
 const ELEMENTS_BEFORE = 100;
 const ELEMENTS_AFTER = 200;
 
-for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
+for (const signal of byMode<readonly NodeJS.Signals[]>(['SIGKILL'], ['SIGKILL', 'SIGSTOP'])) {
   test.serial(`no element is lost or given twice while one of three nodes gets ${signal}`, async (t) => {
     const cluster = await TestCluster.start({ args: signal === 'SIGSTOP' ? WATCHFUL : [] });
     const clients: Redis[] = [];

@@ -57,10 +57,7 @@ test('all clocks are set back by ten minutes, one after the other', async (t) =>
   await writesAreTaken(t, ports, 'after a restart with clocks that are right');
 });
 
-for (const aheadMs of byMode(
-  [TEN_YEARS_MS, -TEN_MINUTES_MS],
-  [TEN_MINUTES_MS, TEN_YEARS_MS, -TEN_MINUTES_MS, -TEN_YEARS_MS],
-)) {
+for (const aheadMs of byMode([TEN_YEARS_MS], [TEN_MINUTES_MS, TEN_YEARS_MS, -TEN_MINUTES_MS, -TEN_YEARS_MS])) {
   test(`one clock is set by ${aheadMs / 60_000} minutes, and is right again later`, async (t) => {
     const cluster = await started(t);
     const { ports } = cluster;

@@ -8,6 +8,7 @@ import type { ClusterNode } from '../../cluster/node.js';
 import type { WriteWaiter } from '../../cluster/replica/replica.js';
 import type { Partition } from '../../cluster/ring/slots.js';
 import { versionFingerprint } from '../../cluster/version/encoded.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { type Broken, findViolation } from './find-violation.js';
@@ -64,7 +65,7 @@ for (const [name, moves] of Object.entries({ MOVES, LOSSES })) {
   });
 }
 
-test.serial('a receiver that declares without having pulled is found out', async (t) => {
+longTest('a receiver that declares without having pulled is found out', async (t) => {
   t.timeout(BUSY_MS);
   const broken: Broken = {
     ...LOSSES,
@@ -78,7 +79,7 @@ test.serial('a receiver that declares without having pulled is found out', async
   t.truthy(await findViolation(t, broken, /^(no convergence|lost write)/));
 });
 
-test.serial(
+longTest(
   'a holder that is not wanted any more, and drops what it has without a look, is found to lose writes',
   async (t) => {
     t.timeout(BUSY_MS);
@@ -101,7 +102,7 @@ test.serial(
   },
 );
 
-test.serial('puts that are not sent to a receiver are found out', async (t) => {
+longTest('puts that are not sent to a receiver are found out', async (t) => {
   t.timeout(BUSY_MS);
   const broken: Broken = {
     ...LOSSES,

@@ -4,6 +4,7 @@ import type { Keys } from '../../cluster/coordinator/keys.js';
 import type { ActorId } from '../../cluster/version/actor.js';
 import { encodeRequest, openKeysWith } from '../../server/collections/key-function.js';
 import { keyFunctions } from '../../server/commands/table.js';
+import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { runCommand, wordsOf } from './command.js';
 import { readsOf } from './element-reads.js';
@@ -170,7 +171,7 @@ for (const [type, draw] of Object.entries(DRAWS)) {
     );
     t.deepEqual(await atOnce(story, story.node(1), filling), filling.map(whole));
     let top = filling.length;
-    for (let round = 0; round < 200; round++) {
+    for (let round = 0; round < byMode(40, 200); round++) {
       if (round % 5 === 0) {
         // Nothing is open any more.
         for (const machine of story.machines) machine.crash('process');

@@ -1,6 +1,7 @@
 /** What the simulator checks of flushes must be able to fail: each rule that is left out is found out. */
 import test from 'ava';
 import { Watermarks } from '../../cluster/replica/watermarks.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { type Broken, findViolation } from './find-violation.js';
@@ -37,7 +38,7 @@ test.serial('nodes that are not asked about databases when a link stands are fou
   );
 });
 
-test.serial('a replica that takes what was flushed from others is found out', async (t) => {
+longTest('a replica that takes what was flushed from others is found out', async (t) => {
   t.timeout(BUSY_MS);
   const { isFlushed, survivorsOf } = Watermarks.prototype;
   let isMerging = false;
@@ -79,7 +80,7 @@ test.serial('a watermark that is lower than what was acknowledged before is foun
   t.truthy(await findViolation(t, { ...FLUSHES, tampering, firstSeed: 7_003 }, /^outlived a flush/));
 });
 
-test.serial('a node that goes on minting below what was flushed is found out', async (t) => {
+longTest('a node that goes on minting below what was flushed is found out', async (t) => {
   t.timeout(BUSY_MS);
   const tampering: Broken['tampering'] = {
     node(_machine, { databases, replica }) {

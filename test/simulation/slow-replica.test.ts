@@ -1,6 +1,7 @@
 import test from 'ava';
 import type { Failure } from '../../cluster/failure.js';
 import type { Written } from '../../cluster/version/encoded.js';
+import { longTest } from '../long-test.js';
 import { BUSY_MS } from './busy.js';
 import { Prng } from './prng.js';
 import { DB } from './row-name.js';
@@ -87,7 +88,7 @@ test.serial('the p99 of reads does not show a replica that stands still for 200 
   t.true(frozen.hedgedReads > still.hedgedReads);
 });
 
-test.serial('nor does that of reads between busy nodes which all stand still now and then', async (t) => {
+longTest('nor does that of reads between busy nodes which all stand still now and then', async (t) => {
   t.timeout(BUSY_MS);
   const busy: Scene = { ...CALM, asked: 1, freezeOneIn: 100, jitterUs: 10_000 };
   const [still, frozen] = [await actFor(busy, false), await actFor(busy, true)];
@@ -97,7 +98,7 @@ test.serial('nor does that of reads between busy nodes which all stand still now
   t.true(longestUs <= FROZEN_US / 2, `one read took ${longestUs} µs`);
 });
 
-test.serial('nor does that of writes, which the one that stands still may be to coordinate', async (t) => {
+longTest('nor does that of writes, which the one that stands still may be to coordinate', async (t) => {
   t.timeout(BUSY_MS);
   const writes: Scene = { ...CALM, nodes: 5, act: 'write', freezeOneIn: 200 };
   const [still, frozen] = [await actFor(writes, false), await actFor(writes, true)];

@@ -8,7 +8,7 @@ import { judged, simulateStrict } from './strict.js';
 import { StrictClients } from './strict-clients.js';
 import { strictStory } from './strict-stage.js';
 
-const SEEDS = byMode(2, 8);
+const SEEDS = byMode(1, 8);
 const DURATION_MS = 5_000;
 const SECOND_MS = 1_000;
 
@@ -44,7 +44,7 @@ for (const [what, happens] of Object.entries(ORDINARY)) {
     const clients = new StrictClients(story.small);
     clients.begin(new Prng(1));
     await happens(story);
-    await story.pass(3 * SECOND_MS);
+    await story.pass(byMode(1, 3) * SECOND_MS);
     t.deepEqual(await judged(story.small, clients), []);
     t.deepEqual([...clients.failures], []);
   });

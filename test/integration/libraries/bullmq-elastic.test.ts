@@ -4,6 +4,7 @@ import { type Job, Queue, Worker } from 'bullmq';
 import { infoField } from '../../../scripts/processes/ask.js';
 import type { NodeProcess } from '../../../scripts/processes/node-process.js';
 import { pause, waitUntil } from '../../../scripts/processes/wait.js';
+import { longTest } from '../../long-test.js';
 import { byMode } from '../../run-mode.js';
 import { READY_MS, TestCluster } from '../processes.js';
 import { untilCertain } from './through-a-kill.js';
@@ -41,7 +42,7 @@ test.serial('while a node joins each job runs once, and no client is told an err
   t.deepEqual(jobs.repeated(), []);
 });
 
-test.serial('while a node leaves no job is lost, and only those of its own worker may run twice', async (t) => {
+longTest('while a node leaves no job is lost, and only those of its own worker may run twice', async (t) => {
   const leaver = cluster.node(1);
   const jobs = new Jobs(t, 'leave', (node) => (node === leaver ? AGAIN_MS : NEVER_MS));
   await jobs.more();
@@ -52,29 +53,26 @@ test.serial('while a node leaves no job is lost, and only those of its own worke
   t.deepEqual(jobs.repeated().filter(isOfOthers), []);
 });
 
-test.serial(
-  'while a node is killed no job is lost, and one runs twice only where its worker lost a link',
-  async (t) => {
-    const jobs = new Jobs(t, 'kill', () => AGAIN_MS);
-    await jobs.more();
-    await cluster.node(2).kill();
-    await jobs.more();
-    await cluster.revive(2);
-    await jobs.end();
-    const repeated = jobs.repeated();
-    t.log(`${repeated.length} jobs ran twice`);
-    const hasLostLink = (run: Happening): boolean =>
-      jobs.errors.some(({ port, atMs }) => port === run.port && atMs > run.atMs);
-    t.deepEqual(
-      repeated.filter((run) => !hasLostLink(run)),
-      [],
-    );
-    t.deepEqual(
-      jobs.errors.filter(({ what }) => !/ECONN|EPIPE|may still persist|Missing lock/.test(what)),
-      [],
-    );
-  },
-);
+longTest('while a node is killed no job is lost, and one runs twice only where its worker lost a link', async (t) => {
+  const jobs = new Jobs(t, 'kill', () => AGAIN_MS);
+  await jobs.more();
+  await cluster.node(2).kill();
+  await jobs.more();
+  await cluster.revive(2);
+  await jobs.end();
+  const repeated = jobs.repeated();
+  t.log(`${repeated.length} jobs ran twice`);
+  const hasLostLink = (run: Happening): boolean =>
+    jobs.errors.some(({ port, atMs }) => port === run.port && atMs > run.atMs);
+  t.deepEqual(
+    repeated.filter((run) => !hasLostLink(run)),
+    [],
+  );
+  t.deepEqual(
+    jobs.errors.filter(({ what }) => !/ECONN|EPIPE|may still persist|Missing lock/.test(what)),
+    [],
+  );
+});
 
 /** A job that began, or an error, at the client of the node on `port`. */
 interface Happening {

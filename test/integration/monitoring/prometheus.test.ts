@@ -4,6 +4,7 @@ import test from 'ava';
 import { ask, infoFields } from '../../../scripts/processes/ask.js';
 import { freePorts } from '../../../scripts/processes/ports.js';
 import { pause, waitUntil } from '../../../scripts/processes/wait.js';
+import { longTest } from '../../long-test.js';
 import { READY_MS, TestCluster } from '../processes.js';
 import { monitoringFile, Prometheus } from './prometheus.js';
 
@@ -74,7 +75,7 @@ test.serial('each query of the dashboard is valid, and has something to show', a
   t.deepEqual(await prometheus.query('redis_acl_access_denied_cmd_total > 0'), [], 'the user has all that it needs');
 });
 
-test.serial('a rolling restart sets off no alert', async (t) => {
+longTest('a rolling restart sets off no alert', async (t) => {
   for (const [index, consolePort] of consolePorts.entries()) {
     const up = `up{instance="127.0.0.1:${consolePort}"}`;
     await cluster.node(index).stop(READY_MS, () => undefined);
