@@ -90,7 +90,11 @@ test.serial(
 
 test.serial('rate-limit-redis: a user is let in again when the time is over', async (t) => {
   const visit = await serve(t, 'window:', byIoredis(t, 0), SHORT_MS);
-  await waitUntil('the user is refused', READY_MS, async () => (await visit('ada')).status === 429 || 'not yet');
+  await waitUntil('the user is refused', READY_MS, async () => {
+    // All at once: requests that are a poll apart may each fall into a new window.
+    const answers = await Promise.all(Array.from({ length: LIMIT + 1 }, () => visit('ada')));
+    return answers.some(({ status }) => status === 429) || 'not yet';
+  });
   await waitUntil('the user is let in', READY_MS, async () => (await visit('ada')).status === 200 || 'not yet');
   t.pass();
 });
