@@ -1,4 +1,6 @@
 /** `cartwheel import` and `cartwheel restore`: write the keys of an RDB file into a running cluster. */
+import { readdir, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { complain } from '../complain.js';
 import { type FileEntry, FileParser, UnreadableFile } from '../rdb/file-parser.js';
 import { countText } from '../status/amounts.js';
@@ -59,7 +61,8 @@ async function check({ file, checksOnly }: FileOptions): Promise<void> {
     await readEntries(file, parser, count, () => 'checked');
   } catch (error) {
     if (!(error instanceof UnreadableFile)) throw error;
-    throw new Error(`${file}: ${error.message}. Nothing was written (--damaged imports the readable part)`);
+    const hint = counts.keys + counts.libraries + parser.counted > 0 ? ' (--damaged imports the readable part)' : '';
+    throw new Error(`${file}: ${error.message}. Nothing was written${hint}`);
   }
   if (!checksOnly) return;
   warnAbout(file, parser);
@@ -72,6 +75,14 @@ function warnAbout(file: string, { isVerified, isAofBase }: FileParser): void {
   if (!isVerified) warn(`${file} has no checksum, so damage inside its keys and values can not be detected`);
   if (isAofBase)
     warn(`${file} is the base of an append-only directory, and lacks the later writes in the .incr.aof files`);
+}
+
+/** Names the files beside the base of an append-only directory that hold later writes. */
+async function laterWrites(baseFile: string): Promise<string[]> {
+  const directory = dirname(baseFile);
+  const names = (await readdir(directory)).filter((name) => name.endsWith('.incr.aof'));
+  const sizes = await Promise.all(names.map(async (name) => (await stat(join(directory, name))).size));
+  return names.filter((_, index) => sizes[index] > 0);
 }
 
 async function importFile({ file, replaces, listsAll }: FileOptions, client: NodeClient): Promise<number> {
@@ -95,6 +106,9 @@ async function importFile({ file, replaces, listsAll }: FileOptions, client: Nod
     return 1;
   }
   warnAbout(file, parser);
+  const later = parser.isAofBase ? await laterWrites(file) : [];
+  if (later.length > 0)
+    warn(`not imported: ${later.join(', ')}. Load the directory in redis-server, run SAVE, and import that dump`);
   const change = await watch.change();
   if (change !== undefined) warn(`${change} during the import: run it again`);
   if (change !== undefined || watch.refusal !== undefined || (await mayEvict(client))) {
@@ -110,7 +124,7 @@ async function importFile({ file, replaces, listsAll }: FileOptions, client: Nod
     const databases = keys.usedDatabases.join(', ');
     process.stdout.write(`databases that had keys before, of which those not in the file stay: ${databases}\n`);
   }
-  return report.count === 0 && change === undefined ? 0 : 1;
+  return report.count === 0 && change === undefined && later.length === 0 ? 0 : 1;
 }
 
 function failureText(error: unknown, { isVerified }: FileParser): string {

@@ -13,7 +13,9 @@ export async function readEntries(
   take: (entry: FileEntry) => Promise<void> | void,
   status: () => string,
 ): Promise<void> {
-  const { size } = await stat(file);
+  const stats = await stat(file);
+  if (stats.isDirectory()) throw new Error(`${file} is a directory, not an RDB file`);
+  const { size } = stats;
   const progress = new ProgressLine(process.stderr);
   let read = 0;
   try {

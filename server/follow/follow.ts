@@ -1,6 +1,7 @@
 /** `cartwheel follow`: copies a running Redis into a running cluster, and keeps the copy current until the cut-over. */
 import { tmpdir } from 'node:os';
 import { complain } from '../complain.js';
+import { mayEvict } from '../dump-files/missing-keys.js';
 import type { NodeClient } from '../dump-files/node-client.js';
 import { refuseOtherServer } from '../dump-files/other-server.js';
 import { countText } from '../status/amounts.js';
@@ -18,6 +19,9 @@ import { TargetNodes } from './target-nodes.js';
 
 const STILL_READ_ONLY =
   'the cluster stays read-only. Run follow again to continue the copy, or send REPLICAOF NO ONE to a node to end it and allow writes';
+
+const EVICTS_LATER =
+  'the cluster has an eviction policy, and evicts what exceeds maxmemory after the cut-over. Before it, compare data_bytes with maxmemory in INFO memory';
 
 /** Whether this run has made the cluster follow, and has not ended that. */
 interface ClusterState {
@@ -42,7 +46,7 @@ export async function runFollow(argv: readonly string[]): Promise<number> {
 }
 
 function explained(code: number, { isReadOnly }: ClusterState): number {
-  if (code !== 0 && isReadOnly) warn(STILL_READ_ONLY);
+  if (isReadOnly) warn(STILL_READ_ONLY);
   return code;
 }
 
@@ -64,6 +68,7 @@ async function follow({ source, address, mode }: FollowOptions, left: ClusterSta
     const reply = await client.ask('DYNAMO', 'FOLLOW', 'BEGIN', source.host, `${source.port}`, ...(mode ? [mode] : []));
     if (reply instanceof Error) throw reply;
     left.isReadOnly = true;
+    if (await mayEvict(client)) warn(EVICTS_LATER);
     return { wasFree: before.source === undefined, id: String(reply), state: await readFollowState(client) };
   });
   const copying = new Copying({ open: () => cluster.open(), source, nodes, id, state, directory: tmpdir(), warn });

@@ -150,6 +150,14 @@ test.serial('REPLICAOF names refused keys in INFO, and its link is down until th
   t.regex(cluster.node(0).logTail(), /keys refused: 1, such as .*big/);
 });
 
+test.serial('SIGTERM says that the cluster stays read-only', async (t) => {
+  await connectEmptied(t, port);
+  const run = new FollowRun(t, (await startSource(t)).url, port);
+  await run.until(/nothing behind/);
+  t.is(await run.end('SIGTERM'), 0);
+  t.regex(run.output, /stays read-only.*REPLICAOF NO ONE/);
+});
+
 test.serial('a database that the cluster lacks ends the copy with an error', async (t) => {
   await connectEmptied(t, port);
   const { client: theirs, url } = await startSource(t, ['--databases', '100']);
@@ -196,5 +204,6 @@ test.serial('a cache evicts nothing while it follows, and returns to its limit a
   await untilCaughtUp(ours, theirs);
   await assertVerified(t, url, cachePort);
   t.is(await run.end(), 0, run.output);
+  t.regex(run.output, /evicts what exceeds maxmemory after the cut-over/);
   await waitUntil('the cache evicts', READY_MS, async () => (await ours.dbsize()) < keys.length || 'not yet');
 });

@@ -1,5 +1,6 @@
 /** Files that are damaged, lack a checksum, or hold more than an RDB part. */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import anyTest, { type ExecutionContext } from 'ava';
 import { savedPath } from '../../commands/saved/saved-values.js';
 import { type Bench, cartwheel, type Run, startBench } from './file-bench.js';
@@ -91,12 +92,23 @@ test('the end mark that redis-cli leaves on standard output is accepted', async 
   t.deepEqual(await run(Buffer.concat([whole, Buffer.alloc(40, 'a1')])), { code: 0, text: 'keys written: 2\n' });
 });
 
-test('the base file of an append-only directory is imported with a warning', async (t) => {
-  const { run } = await prepare(t);
-  const { text } = await run(
-    Buffer.concat([Buffer.from('REDIS0010\xfa\x08aof-base\xc0\x01\xff', 'latin1'), Buffer.alloc(8)]),
-  );
-  t.regex(text, /lacks the later writes/);
+test('the base file of an append-only directory fails the import if later writes lie beside it', async (t) => {
+  const { run, file } = await prepare(t);
+  const base = Buffer.concat([Buffer.from('REDIS0010\xfa\x08aof-base\xc0\x01\xff', 'latin1'), Buffer.alloc(8)]);
+  writeFileSync(`${file}.1.incr.aof`, '');
+  const current = await run(base);
+  t.is(current.code, 0);
+  t.regex(current.text, /lacks the later writes/);
+  writeFileSync(`${file}.1.incr.aof`, COMMAND);
+  const outdated = await run(base);
+  t.is(outdated.code, 1);
+  t.regex(outdated.text, /not imported: .*\.1\.incr\.aof/);
+});
+
+test('a directory is refused as such, and --damaged is not suggested for a file without keys', async (t) => {
+  const { run, file, port } = await prepare(t);
+  t.regex((await cartwheel('import', dirname(file), '-p', port)).text, /is a directory, not an RDB file/);
+  t.regex((await run(COMMAND)).text, /Nothing was written\n$/);
 });
 
 test('a value of a module is named, and fails the import', async (t) => {
