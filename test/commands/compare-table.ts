@@ -86,6 +86,10 @@ export function compareTable(
   const families = FAMILIES.filter(({ name }) => !except.includes(name));
   const thorough = families.map(({ name, cases }) => ({ name, cases: sampledCases(cases, THOROUGH_STEPS) }));
   const sampled = families.map(({ name, cases }) => ({ name, cases: sampledCases(cases) }));
+  // Random commands that ran before, perhaps against another server of ours, leave keys in Redis that no case removes.
+  test.serial('both servers are empty before the table', async (t) => {
+    t.deepEqual(await comparison.differences(['DBSIZE'], 2, true), []);
+  });
   for (const family of isThorough ? thorough : sampled) compare(test, comparison, family, 2, ' (RESP2)');
   if (resp3) for (const family of sampled) compare(test, comparison, family, 3, ' (RESP3)');
   for (const family of overtimeFamilies) compare(test, comparison, family, 2, '');

@@ -68,8 +68,12 @@ longTest('while a node is killed no job is lost, and one runs twice only where i
     repeated.filter((run) => !hasLostLink(run)),
     [],
   );
+  // If the killed node is down for longer than a lock lasts, its worker finds that another one has taken its job.
+  const isExpected = ({ what, port }: Happening): boolean =>
+    /ECONN|EPIPE|may still persist|Missing lock/.test(what) ||
+    (port === cluster.node(2).port && /Lock mismatch/.test(what));
   t.deepEqual(
-    jobs.errors.filter(({ what }) => !/ECONN|EPIPE|may still persist|Missing lock/.test(what)),
+    jobs.errors.filter((error) => !isExpected(error)),
     [],
   );
 });
