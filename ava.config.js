@@ -8,7 +8,7 @@ function rank(path) {
   return 2 * ORDER.findIndex((folder) => path.includes(folder)) - (isGroup ? 1 : 0);
 }
 
-/** Test processes are short-lived: a large young heap from the start and a later optimising compiler save a sixth of their CPU time. */
+/** Test processes are short-lived: a large young heap from the start and a later optimising compiler save CPU time. */
 const V8_FLAGS = [
   '--min-semi-space-size=16',
   '--single-threaded-gc',

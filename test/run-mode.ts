@@ -13,3 +13,8 @@ export const SEED: number = Number(process.env.TEST_SEED ?? (IS_LONG_RUN ? rando
 export function byMode<T>(short: T, long: T): T {
   return IS_LONG_RUN ? long : short;
 }
+
+/** Thins out the variants of a scenario: `npm test` runs the first and every `step`-th after it, the long run all. */
+export function sampledVariants<T>(variants: readonly T[], step: number): readonly T[] {
+  return IS_LONG_RUN ? variants : variants.filter((_, index) => index % step === 0);
+}

@@ -6,7 +6,7 @@ import { compareOneByOne } from './compare-random.js';
 import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';
 
-const RUNS = byMode(5, 25);
+const RUNS = byMode(2, 25);
 const ALL_ANSWER = ['--n', '3', '--r', '3', '--w', '3', '--login-delay-max-ms', '0', '--request-timeout-ms', '10000'];
 
 const redis = await RedisProcess.start();

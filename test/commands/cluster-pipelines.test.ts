@@ -7,7 +7,7 @@ import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';
 import { pipelineOf } from './request.js';
 
-const RUNS = byMode(4, 30);
+const RUNS = byMode(2, 30);
 /** A long timeout: these tests do not ask whether a busy machine answers in time. */
 const PATIENT = ['--login-delay-max-ms', '0', '--request-timeout-ms', '10000'];
 

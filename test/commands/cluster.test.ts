@@ -6,7 +6,7 @@ import { compareTable } from './compare-table.js';
 import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';
 
-const RUNS = byMode(3, 30);
+const RUNS = byMode(1, 30);
 /** A long timeout: these tests do not ask whether a busy machine answers in time. */
 const PATIENT = ['--login-delay-max-ms', '0', '--request-timeout-ms', '10000'];
 

@@ -8,7 +8,7 @@ import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';
 import { pipelineOf } from './request.js';
 
-const RUNS = byMode(6, 80);
+const RUNS = byMode(3, 80);
 /** So commands also read only the elements that they name. */
 const SIZES = { smallElementsMax: 0 };
 const ALL_ANSWER = { n: 3, r: 3, w: 3, loginDelayMaxMs: 0 };

@@ -9,7 +9,7 @@ import { Comparison } from './comparison.js';
 import { RawConnection } from './raw-connection.js';
 import { RedisProcess } from './redis-process.js';
 
-const RUNS = byMode(3, 40);
+const RUNS = byMode(2, 40);
 const STRICT = { strict: true, loginDelayMaxMs: 0 };
 
 const redis = await RedisProcess.start();

@@ -1,6 +1,7 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { READY_MS, TestCluster, WATCHFUL } from './processes.js';
 
@@ -66,7 +67,7 @@ test.serial('an increment that a replica did not answer is in doubt, and was don
   t.true(count === added || count === added + 1, `${count} after ${added}`);
 });
 
-test.serial('with W = 1 a SET is taken by whichever node is left', async (t) => {
+longTest('with W = 1 a SET is taken by whichever node is left', async (t) => {
   const cluster = await TestCluster.start({ args: ['--w', '1', '--r', '1'] });
   t.teardown(() => cluster.close());
   for (const index of [0, 1]) await cluster.node(index).kill();

@@ -11,6 +11,7 @@ import type { NodeProcess } from '../../scripts/processes/node-process.js';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/processes/node-start.js';
 import { removeFolder } from '../../scripts/processes/remove-folder.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { sampledVariants } from '../run-mode.js';
 import { PATIENT, portPairs, READY_MS, runProgram, STOP_MS, TestCluster, temporaryFolder } from './processes.js';
 
 const HEAL_MS = 240_000;
@@ -75,11 +76,14 @@ function flipValues(folder: string, name: RegExp, values: readonly string[]): nu
 }
 
 // Of RocksDB's log: `unit/replica/damaged-log.test.ts`.
-for (const { where, below, name, valueBytes } of [
-  { where: 'tables', below: '.', name: /\.sst$/, valueBytes: SHORT_BYTES },
-  { where: 'journal', below: 'journal', name: /\.journal$/, valueBytes: SHORT_BYTES },
-  { where: 'value files', below: 'values', name: /\.values$/, valueBytes: LONG_BYTES },
-]) {
+for (const { where, below, name, valueBytes } of sampledVariants(
+  [
+    { where: 'tables', below: '.', name: /\.sst$/, valueBytes: SHORT_BYTES },
+    { where: 'journal', below: 'journal', name: /\.journal$/, valueBytes: SHORT_BYTES },
+    { where: 'value files', below: 'values', name: /\.values$/, valueBytes: LONG_BYTES },
+  ],
+  2,
+)) {
   test.serial(
     `with flipped bytes in the ${where} of a node every value is read as it was written, through every node`,
     async (t) => {
@@ -121,10 +125,13 @@ for (const { where, below, name, valueBytes } of [
 const FILE_BLOCKS_MAX = 4096;
 const BLOCK_BYTES = 512;
 
-for (const { what, valueBlocks } of [
-  { what: 'journal', valueBlocks: 3 },
-  { what: 'value file', valueBlocks: 40 },
-]) {
+for (const { what, valueBlocks } of sampledVariants(
+  [
+    { what: 'journal', valueBlocks: 3 },
+    { what: 'value file', valueBlocks: 40 },
+  ],
+  2,
+)) {
   test.serial(
     `a node whose ${what} can not grow any more says so, goes on reading, writes again and loses nothing`,
     async (t) => {

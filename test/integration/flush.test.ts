@@ -3,6 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
 import { ask } from '../../scripts/processes/ask.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { READY_MS, runProgram, TestCluster, WATCHFUL } from './processes.js';
 
@@ -14,44 +15,47 @@ const LATER = Array.from({ length: 100 }, (_, index) => `later:${index}`);
 /** A node that reads shows what it holds itself. */
 const OWN_READS = ['--n', '3', '--r', '1', '--w', '2'];
 
-test('a node that is killed during FLUSHALL, and one that stood still, show nothing of the old once they are back', async (t) => {
-  const cluster = await TestCluster.start({ nodeCount: 4, args: [...WATCHFUL, ...OWN_READS] });
-  t.teardown(() => cluster.close());
-  const [flusher, witness, frozen, victim] = [0, 1, 2, 3].map((index) => cluster.node(index));
-  if (!flusher || !witness || !frozen || !victim) throw new Error('a node is missing');
-  await writeAll(flusher.port, 0, KEYS);
-  await writeAll(witness.port, 3, KEYS.slice(0, 50));
+longTest(
+  'a node that is killed during FLUSHALL, and one that stood still, show nothing of the old once they are back',
+  async (t) => {
+    const cluster = await TestCluster.start({ nodeCount: 4, args: [...WATCHFUL, ...OWN_READS] });
+    t.teardown(() => cluster.close());
+    const [flusher, witness, frozen, victim] = [0, 1, 2, 3].map((index) => cluster.node(index));
+    if (!flusher || !witness || !frozen || !victim) throw new Error('a node is missing');
+    await writeAll(flusher.port, 0, KEYS);
+    await writeAll(witness.port, 3, KEYS.slice(0, 50));
 
-  frozen.signal('SIGSTOP');
-  await waitUntil('the node that stands still is noticed', NOTICED_MS, () => reaches(flusher.port, 3));
-  const [reply] = await Promise.all([ask(flusher.port, 'FLUSHALL'), victim.kill()]);
-  t.is(reply, 'OK');
-  for (const { port } of [flusher, witness]) {
-    t.is(await ask(port, 'DBSIZE'), 0);
-    t.deepEqual(await shown(port, 0, KEYS), []);
-    t.deepEqual(await shown(port, 3, KEYS.slice(0, 50)), []);
-  }
-  await writeAll(witness.port, 0, LATER);
+    frozen.signal('SIGSTOP');
+    await waitUntil('the node that stands still is noticed', NOTICED_MS, () => reaches(flusher.port, 3));
+    const [reply] = await Promise.all([ask(flusher.port, 'FLUSHALL'), victim.kill()]);
+    t.is(reply, 'OK');
+    for (const { port } of [flusher, witness]) {
+      t.is(await ask(port, 'DBSIZE'), 0);
+      t.deepEqual(await shown(port, 0, KEYS), []);
+      t.deepEqual(await shown(port, 3, KEYS.slice(0, 50)), []);
+    }
+    await writeAll(witness.port, 0, LATER);
 
-  frozen.signal('SIGCONT');
-  await cluster.revive(3);
-  await waitUntil('all nodes reach each other', READY_MS, () => reaches(frozen.port, 4));
-  for (const { port } of cluster.nodes) {
-    t.deepEqual(await shown(port, 0, KEYS), [], 'nothing of the old');
-    t.deepEqual(await shown(port, 3, KEYS.slice(0, 50)), []);
-  }
-  await allHave(t, cluster, LATER);
-  await swept(cluster);
-  for (const { port } of cluster.nodes) {
-    t.deepEqual(await shown(port, 0, KEYS), []);
-    await counts(port, LATER.length);
-  }
+    frozen.signal('SIGCONT');
+    await cluster.revive(3);
+    await waitUntil('all nodes reach each other', READY_MS, () => reaches(frozen.port, 4));
+    for (const { port } of cluster.nodes) {
+      t.deepEqual(await shown(port, 0, KEYS), [], 'nothing of the old');
+      t.deepEqual(await shown(port, 3, KEYS.slice(0, 50)), []);
+    }
+    await allHave(t, cluster, LATER);
+    await swept(cluster);
+    for (const { port } of cluster.nodes) {
+      t.deepEqual(await shown(port, 0, KEYS), []);
+      await counts(port, LATER.length);
+    }
 
-  // The watermark is on the disk of each: no other node is there to tell it.
-  await Promise.all(cluster.nodes.map((node) => node.kill()));
-  await Promise.all(cluster.nodes.map((_, index) => cluster.revive(index)));
-  for (const { port } of cluster.nodes) t.deepEqual(await shown(port, 0, [...KEYS, ...LATER]), LATER);
-});
+    // The watermark is on the disk of each: no other node is there to tell it.
+    await Promise.all(cluster.nodes.map((node) => node.kill()));
+    await Promise.all(cluster.nodes.map((_, index) => cluster.revive(index)));
+    for (const { port } of cluster.nodes) t.deepEqual(await shown(port, 0, [...KEYS, ...LATER]), LATER);
+  },
+);
 
 test('a client of a cluster selects databases, and each number means one database through every node', async (t) => {
   const cluster = await TestCluster.start();

@@ -2,6 +2,7 @@
 import test, { type ExecutionContext } from 'ava';
 import type { Redis } from 'ioredis';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { connect, connectEmptied, FollowRun, startSource } from './migration/follow-fixtures.js';
 import { READY_MS, TestCluster } from './processes.js';
@@ -19,7 +20,7 @@ test.before(async () => {
 
 test.after.always(() => cluster.close());
 
-test.serial('a copy is exact though the link, a node and the source break while clients write', async (t) => {
+longTest('a copy is exact though the link, a node and the source break while clients write', async (t) => {
   const { redis, theirs, ours } = await bothSides(t);
   const writer = new Writer(theirs);
   await writer.pass(10);

@@ -2,7 +2,8 @@
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { ask, infoField } from '../../scripts/processes/ask.js';
-import { pause, waitUntil } from '../../scripts/processes/wait.js';
+import { waitUntil } from '../../scripts/processes/wait.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { TestCluster } from './processes.js';
 import { redisCliText } from './redis-cli.js';
@@ -13,20 +14,12 @@ const UNREACHED_MS = 60_000;
 const SLOW = ['--request-timeout-ms', '10000'];
 /** Nobody is brought what it missed but by reads. */
 const STAYS_STALE = ['--hint-window-ms', '1000', '--exchange-period-ms', '0'];
-const MOVES_SOON = [
-  '--transfer-settle-ms',
-  '1000',
-  '--exchange-period-ms',
-  '2000',
-  '--partitions',
-  byMode('32', '256'),
-];
+const MOVES_SOON = ['--transfer-settle-ms', '1000', '--exchange-period-ms', '2000', '--partitions', '256'];
 const STAY = Array.from({ length: byMode(300, 2_000) }, (_, index) => `stay:${index}`);
-const COME_AND_GO = byMode(30, 300);
+const COME_AND_GO = 300;
 const AT_ONCE = 100;
-const THINK_MS = byMode(300, 0);
 
-test.serial(
+longTest(
   'SCAN gives every key that stays, each step through another node, while a node joins and another leaves',
   async (t) => {
     t.timeout(TEST_MS);
@@ -40,7 +33,6 @@ test.serial(
         const keys = Array.from({ length: COME_AND_GO }, (_, index) => `goes:${round % 3}:${index}`);
         await writeAll(second, keys);
         await eachOf(keys, (key) => second?.del(key));
-        await pause(THINK_MS);
       }
     })();
     const missing: string[] = [];
@@ -52,7 +44,6 @@ test.serial(
           50,
         );
         missing.push(...STAY.filter((key) => !seen.has(key)));
-        await pause(THINK_MS);
       }
     })();
     const joiner = await cluster.join();

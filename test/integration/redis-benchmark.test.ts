@@ -4,10 +4,10 @@ import { runProgram, TestCluster } from './processes.js';
 
 const TESTS = ['PING_INLINE', 'PING_MBULK', 'SET', 'GET', 'MSET (10 keys)'];
 const RUNS = [
-  { name: 'without options', requests: byMode(2_000, 10_000), args: [] },
-  { name: 'with pipelines of 16', requests: byMode(2_000, 10_000), args: ['-P', '16'] },
+  { name: 'without options', requests: byMode(800, 10_000), args: [] },
+  { name: 'with pipelines of 16', requests: byMode(800, 10_000), args: ['-P', '16'] },
   { name: 'with values of 10,000 bytes', requests: byMode(400, 2_000), args: ['-d', '10000'] },
-  { name: 'in RESP3 with random keys', requests: byMode(2_000, 10_000), args: ['-3', '-r', '100000'] },
+  { name: 'in RESP3 with random keys', requests: byMode(800, 10_000), args: ['-3', '-r', '100000'] },
 ];
 
 let cluster: TestCluster;
@@ -28,18 +28,7 @@ for (const { name, requests, args } of RUNS) {
 }
 
 test.serial('redis-benchmark --cluster finds the nodes by itself and spreads its load over them', async (t) => {
-  const args = [
-    '-p',
-    cluster.node(0).port,
-    '--cluster',
-    '-t',
-    'set,get',
-    '-n',
-    byMode(2_000, 10_000),
-    '-q',
-    '-r',
-    1000,
-  ];
+  const args = ['-p', cluster.node(0).port, '--cluster', '-t', 'set,get', '-n', byMode(800, 10_000), '-q', '-r', 1000];
   const { code, output, errorOutput } = await runProgram('redis-benchmark', args);
   t.is(code, 0, output + errorOutput);
   for (const name of ['SET', 'GET']) t.true(output.includes(`${name}: `), `${name} in ${output}`);

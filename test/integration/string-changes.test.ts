@@ -2,10 +2,12 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { longTest } from '../long-test.js';
+import { byMode } from '../run-mode.js';
 import { READY_MS, TestCluster } from './processes.js';
 
 const NODES = 5;
-const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
+const KEYS = byMode(['a', 'b', 'c'], ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']);
 const WRITERS_A_NODE = 3;
 const ROUNDS_BEFORE = 20;
 const ROUNDS_AFTER = 20;
@@ -53,7 +55,7 @@ test.serial('a string is changed through nodes that do not hold it, as through t
   );
 });
 
-test.serial('what was appended stands there once, through whatever node and though one of them dies', async (t) => {
+longTest('what was appended stands there once, through whatever node and though one of them dies', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: NODES });
   t.teardown(() => cluster.close());
   const survivors = cluster.ports.slice(1);

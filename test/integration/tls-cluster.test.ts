@@ -5,6 +5,7 @@ import { Redis } from 'ioredis';
 import { ask, connectedPeers, infoField } from '../../scripts/processes/ask.js';
 import { localNodes } from '../../scripts/processes/local-nodes.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { longTest } from '../long-test.js';
 import { TestAuthority } from './certificates.js';
 import { portPairs, TestCluster } from './processes.js';
 
@@ -68,7 +69,7 @@ test.serial(
   },
 );
 
-test.serial(
+longTest(
   'a cluster that runs is moved over to TLS by CONFIG SET, and back, while clients read and write',
   async (t) => {
     const authority = await TestAuthority.make();

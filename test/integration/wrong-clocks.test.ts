@@ -2,6 +2,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { ask } from '../../scripts/processes/ask.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { READY_MS, TestCluster } from './processes.js';
 
@@ -37,7 +38,7 @@ async function clockIs(port: number, verdict: string): Promise<void> {
   });
 }
 
-test('all clocks are set back by ten minutes, one after the other', async (t) => {
+longTest('all clocks are set back by ten minutes, one after the other', async (t) => {
   const cluster = await started(t);
   const { ports } = cluster;
   await writesAreTaken(t, ports, 'before');

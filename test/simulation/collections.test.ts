@@ -1,5 +1,5 @@
 import test from 'ava';
-import { byMode } from '../run-mode.js';
+import { byMode, sampledVariants } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { simulateCollections } from './collections.js';
 import type { TroubleKind } from './troubles.js';
@@ -16,7 +16,7 @@ const SCENES: Readonly<Record<string, readonly TroubleKind[]>> = {
   'additions on both sides of a cut are all there': ['splits'],
 };
 
-for (const [title, troubles] of Object.entries(SCENES)) {
+for (const [title, troubles] of sampledVariants(Object.entries(SCENES), 2)) {
   test.serial(title, async (t) => {
     t.timeout(BUSY_MS);
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {

@@ -8,7 +8,8 @@ import { isElement } from '../../cluster/ring/address.js';
 import { newestLiveSibling } from '../../cluster/version/encoded.js';
 import { copyCollection } from '../../server/commands/keys/put-collection.js';
 import { runSteps } from '../../server/commands/steps.js';
-import { byMode } from '../run-mode.js';
+import { longTest } from '../long-test.js';
+import { byMode, sampledVariants } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { viewOf } from './disk-view.js';
 import type { Machine } from './machine.js';
@@ -114,7 +115,10 @@ async function membersAt(story: Story, machine: Machine, key: string): Promise<r
   return reply.match(/member\d+/g)?.toSorted() ?? [];
 }
 
-for (const who of ['nobody', 'the node that copies it', 'the lead of the key', 'another replica'] as const) {
+for (const who of sampledVariants(
+  ['nobody', 'the node that copies it', 'the lead of the key', 'another replica'] as const,
+  2,
+)) {
   test.serial(
     `a large collection has what it had or all of another while that is copied over it and ${who} dies`,
     async (t) => {
@@ -163,7 +167,7 @@ for (const who of ['nobody', 'the node that copies it', 'the lead of the key', '
   );
 }
 
-test.serial('what a copy that never ended has left beside a large collection is deleted', async (t) => {
+longTest('what a copy that never ended has left beside a large collection is deleted', async (t) => {
   t.timeout(BUSY_MS);
   const story = await Story.begin(undefined, 3);
   const [from] = story.key();
@@ -218,39 +222,35 @@ test.serial('the lots of a long copy leave memory, and are on the disks before i
   }
 });
 
-test.serial(
-  'a replica that has missed the lots of a copy, or of its deletion, has the same as the others',
-  async (t) => {
-    t.timeout(BUSY_MS);
-    const story = await Story.begin(undefined, 3);
-    const [to, away, copying] = story.key();
-    const from = story.keyLedBy(copying);
-    await story.run(copying, 'sadd', from, ...LONG);
+longTest('a replica that has missed the lots of a copy, or of its deletion, has the same as the others', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin(undefined, 3);
+  const [to, away, copying] = story.key();
+  const from = story.keyLedBy(copying);
+  await story.run(copying, 'sadd', from, ...LONG);
+  await story.pass(GONE_MS);
+  const without = async (work: () => Promise<unknown>): Promise<void> => {
+    story.cutOff(away);
     await story.pass(GONE_MS);
-    const without = async (work: () => Promise<unknown>): Promise<void> => {
-      story.cutOff(away);
-      await story.pass(GONE_MS);
-      await work();
-      await story.pass(LONG_MS);
-      story.heal();
-      await story.pass(LONG_MS);
-    };
-    await without(async () => {
-      const copied = copy(story, copying, from, to);
-      await story.until('the copy', () => copied.answer !== undefined);
-    });
-    t.deepEqual(await membersAt(story, away, to), LONG.toSorted());
-    await without(() => story.run(copying, 'del', to));
-    t.is(await story.run(away, 'sadd', to, ...OLD), `:${OLD.length}`);
-    for (const machine of story.machines)
-      t.deepEqual(await membersAt(story, machine, to), OLD.toSorted(), machine.host);
-  },
-);
+    await work();
+    await story.pass(LONG_MS);
+    story.heal();
+    await story.pass(LONG_MS);
+  };
+  await without(async () => {
+    const copied = copy(story, copying, from, to);
+    await story.until('the copy', () => copied.answer !== undefined);
+  });
+  t.deepEqual(await membersAt(story, away, to), LONG.toSorted());
+  await without(() => story.run(copying, 'del', to));
+  t.is(await story.run(away, 'sadd', to, ...OLD), `:${OLD.length}`);
+  for (const machine of story.machines) t.deepEqual(await membersAt(story, machine, to), OLD.toSorted(), machine.host);
+});
 
 const SLOW_MS = 600;
 const MINUTE_MS = 60_000;
 
-test.serial('a long copy over slow links ends within a minute', async (t) => {
+longTest('a long copy over slow links ends within a minute', async (t) => {
   t.timeout(BUSY_MS);
   const story = await Story.begin(undefined, 3);
   const [from, copying, ...others] = story.key();

@@ -2,6 +2,7 @@
 import test from 'ava';
 import { OPEN_ELEMENT_BYTES } from '../../cluster/coordinator/collections/limits.js';
 import { PAGE_ROWS_MAX } from '../../cluster/replica/limits.js';
+import { longTest } from '../long-test.js';
 import { BUSY_MS } from './busy.js';
 import { Story } from './story.js';
 
@@ -66,7 +67,7 @@ for (const [size, count] of [
   });
 }
 
-test.serial('the sweep holds a key only for a moment where an earlier one has left many tombstones', async (t) => {
+longTest('the sweep holds a key only for a moment where an earlier one has left many tombstones', async (t) => {
   t.timeout(BUSY_MS);
   const story = await Story.begin(undefined, 3);
   const [key, lead, second] = story.key();

@@ -5,7 +5,8 @@
  */
 import test from 'ava';
 import type { Placement } from '../../cluster/coordinator/placement.js';
-import { byMode } from '../run-mode.js';
+import { longTest } from '../long-test.js';
+import { byMode, sampledVariants } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { USUAL } from './draw.js';
 import { type Broken, findViolation } from './find-violation.js';
@@ -30,7 +31,7 @@ const ORDERLY: Broken = {
 /** With R = N and W = 1, a put ends when the coordinator and the receivers have it. */
 const ONE_WRITTEN: Broken = { ...ORDERLY, keyspaces: (rows) => rows.map((row) => ({ ...row, r: row.n, w: 1 })) };
 
-for (const [name, orderly] of Object.entries({ ORDERLY, ONE_WRITTEN })) {
+for (const [name, orderly] of sampledVariants(Object.entries({ ORDERLY, ONE_WRITTEN }), 2)) {
   test.serial(`reads are fresh while partitions move: ${name}`, async (t) => {
     t.timeout(BUSY_MS);
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
@@ -47,7 +48,7 @@ function withoutBeside({ targets, written, n, ...rest }: Placement): Placement {
   return { ...rest, targets: left, n, receivers: 0, retiring: 0, written: n, ownPlace, isOwn: rest.isPrimary };
 }
 
-test.serial(
+longTest(
   'puts that go to those alone that a coordinator takes for the primaries are found to be missed by reads',
   async (t) => {
     t.timeout(BUSY_MS);

@@ -7,6 +7,7 @@ import type { ClusterNode } from '../../cluster/node.js';
 import { BUFFER, LOG, PENDING } from '../../cluster/replica/replica.js';
 import { decodeObject } from '../../cluster/version/codec.js';
 import { type Dot, hasSeen } from '../../cluster/version/object.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { viewOf } from './disk-view.js';
@@ -138,7 +139,7 @@ test.serial('no replica ever holds half of what was written together, whenever i
   }
 });
 
-test.serial('a replica that stores such rows one by one is found', async (t) => {
+longTest('a replica that stores such rows one by one is found', async (t) => {
   t.timeout(BUSY_MS);
   for (let seed = 1; seed <= 20; seed++) {
     const { found } = await run(seed, 'buffer', true);

@@ -1,5 +1,6 @@
 /** Staged: changes that ask a lead while it dies, sleeps or is cut off, and what others change meanwhile. */
 import test from 'ava';
+import { sampledVariants } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import type { Machine, Tampering } from './machine.js';
 import { ROW } from './small-cluster.js';
@@ -180,7 +181,7 @@ const MEANWHILE: Readonly<Record<string, (story: Story, lead: Machine) => void>>
   },
 };
 
-for (const [what, happens] of Object.entries(MEANWHILE)) {
+for (const [what, happens] of sampledVariants(Object.entries(MEANWHILE), 2)) {
   test.serial(`while ${what}, nothing comes between what a slow script reads and writes`, async (t) => {
     t.timeout(BUSY_MS);
     const story = await Story.begin([LOGGED], 5, { isElastic: true });

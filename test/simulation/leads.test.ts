@@ -1,5 +1,5 @@
 import test from 'ava';
-import { byMode } from '../run-mode.js';
+import { byMode, sampledVariants } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { ALL_HAPPENINGS, type Happening, NOBODY_DIES } from './lead-happenings.js';
 import { simulateLeads } from './leads.js';
@@ -14,7 +14,7 @@ const SCENES: Readonly<Record<string, readonly Happening[]>> = {
   'disks are emptied as well, and all nodes start one after the other': ALL_HAPPENINGS,
 };
 
-for (const [what, happenings] of Object.entries(SCENES)) {
+for (const [what, happenings] of sampledVariants(Object.entries(SCENES), 3)) {
   test.serial(`transfers, appends, increments and locks come one after the other while ${what}`, async (t) => {
     t.timeout(BUSY_MS);
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {

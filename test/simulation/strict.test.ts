@@ -1,5 +1,5 @@
 import test from 'ava';
-import { byMode } from '../run-mode.js';
+import { byMode, sampledVariants } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';
@@ -37,7 +37,7 @@ const ORDINARY: Readonly<Record<string, (story: Story) => Promise<void>>> = {
   },
 };
 
-for (const [what, happens] of Object.entries(ORDINARY)) {
+for (const [what, happens] of sampledVariants(Object.entries(ORDINARY), 3)) {
   test.serial(`no request is refused while ${what}`, async (t) => {
     t.timeout(BUSY_MS);
     const story = await strictStory({ nodes: 4, isElastic: true, jitterUs: 1_000 });

@@ -3,7 +3,7 @@ import { KeyLines } from '../../cluster/coordinator/leading/key-lines.js';
 import { Sending } from '../../cluster/coordinator/transaction/sending.js';
 import { TakenKeys } from '../../cluster/coordinator/transaction/taken-keys.js';
 import { ViewedKeys } from '../../cluster/coordinator/transaction/viewed-keys.js';
-import { byMode } from '../run-mode.js';
+import { byMode, sampledVariants } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { SCENES, simulateTransfers, type TransfersOptions } from './transfers.js';
 
@@ -19,7 +19,7 @@ const BROKEN_SEEDS_MAX = 60;
 /** Who did not see another transaction writes over it. */
 const LOST = /^(wrong order|lost)/;
 
-for (const [title, scene] of Object.entries(SCENES)) {
+for (const [title, scene] of sampledVariants(Object.entries(SCENES), 2)) {
   test.serial(title, async (t) => {
     t.timeout(BUSY_MS);
     let sum = 0;

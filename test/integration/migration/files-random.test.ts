@@ -15,7 +15,7 @@ import { FaultyProxy } from './faulty-proxy.js';
 import { RandomWriter } from './random-writer.js';
 
 const SEEDS = Array.from({ length: byMode(1, 4) }, (_, at) => SEED + at);
-const STEPS = byMode(1000, 4000);
+const STEPS = byMode(500, 4000);
 const PROGRAM = [...nodeFlags(), NODE_PROGRAM];
 const STALL_MS = 200;
 /** Incompressible and over 128 KiB together, so that these collections are imported in steps. */

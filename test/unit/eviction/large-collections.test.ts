@@ -1,5 +1,6 @@
 import test from 'ava';
 import { waitUntil } from '../../../scripts/processes/wait.js';
+import { longTest } from '../../long-test.js';
 import { byMode } from '../../run-mode.js';
 import { LiveServer } from '../commands/live-server.js';
 
@@ -71,7 +72,7 @@ test.serial('a set is found and evicted whole, though its head is one entry amon
   t.is(live.server.node.evictor.evicted, 1);
 });
 
-test.serial('a cache that makes and deletes long sets keeps its other keys, and forgets all of the sets', async (t) => {
+longTest('a cache that makes and deletes long sets keeps its other keys, and forgets all of the sets', async (t) => {
   const live = await LiveServer.start({ ...CACHE, ...ALONE });
   t.teardown(() => live.stop());
   const client = await live.connect();

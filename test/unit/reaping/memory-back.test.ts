@@ -1,5 +1,6 @@
 import test, { type ExecutionContext } from 'ava';
 import { waitUntil } from '../../../scripts/processes/wait.js';
+import { longTest } from '../../long-test.js';
 import { LiveServer, type RawClient } from '../commands/live-server.js';
 
 const ELEMENTS = 12_000;
@@ -19,7 +20,7 @@ async function fillHash(client: RawClient): Promise<void> {
   }
 }
 
-test.serial('each replica lets go of a deleted hash, also where a small one has taken its place', async (t) => {
+longTest('each replica lets go of a deleted hash, also where a small one has taken its place', async (t) => {
   const { cluster, client } = await started(t);
   await fillHash(client);
   t.is(await client.ask('UNLINK hash'), ':1\r\n');

@@ -2,12 +2,11 @@ import test from 'ava';
 import { Redis } from 'ioredis';
 import { ask } from '../../scripts/processes/ask.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
-import { byMode } from '../run-mode.js';
 import { READY_MS, TestCluster } from './processes.js';
 
 const HANDED_OFF_MS = 180_000;
 /** One hash tag: all keys have the same primaries. */
-const KEYS = Array.from({ length: byMode(40, 200) }, (_, index) => `{cart}:${index}`);
+const KEYS = Array.from({ length: 200 }, (_, index) => `{cart}:${index}`);
 
 test('what two fallbacks took for two dead primaries reaches these, though the fallbacks were killed meanwhile', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 5, args: ['--n', '3', '--r', '2', '--w', '2'] });

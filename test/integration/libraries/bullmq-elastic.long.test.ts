@@ -4,20 +4,17 @@ import { type Job, Queue, Worker } from 'bullmq';
 import { infoField } from '../../../scripts/processes/ask.js';
 import type { NodeProcess } from '../../../scripts/processes/node-process.js';
 import { pause, waitUntil } from '../../../scripts/processes/wait.js';
-import { longTest } from '../../long-test.js';
-import { byMode } from '../../run-mode.js';
 import { READY_MS, TestCluster } from '../processes.js';
 import { untilCertain } from './through-a-kill.js';
 
 /** The keys of the first have several leads, those of the second one. */
 const PREFIXES = ['bull', '{bull}'];
 /** So many jobs begin before and after each event. */
-const JOBS = byMode(15, 40);
+const JOBS = 40;
 /** Jobs are added while fewer have not begun. */
-const AHEAD_MAX = byMode(15, 40);
+const AHEAD_MAX = 40;
 const POLL_MS = 20;
-/** Longer jobs mean less load. */
-const JOB_MS = byMode(400, 20);
+const JOB_MS = 20;
 /** After this time a job goes to another worker if its own has lost a link. */
 const AGAIN_MS = 10_000;
 /** Longer than any test, for workers that are to lose no link. */
@@ -25,7 +22,7 @@ const NEVER_MS = 900_000;
 
 /** On a busy machine transfers would give way to the clients for minutes. */
 const FAST_TRANSFERS = ['--transfer-settle-ms', '6000', '--background-rate-min', '10000'];
-const PARTITIONS = byMode(32, 256);
+const PARTITIONS = 256;
 const cluster = await TestCluster.start({ args: [...FAST_TRANSFERS, '--partitions', `${PARTITIONS}`] });
 test.after.always(() => cluster.close());
 
@@ -42,7 +39,7 @@ test.serial('while a node joins each job runs once, and no client is told an err
   t.deepEqual(jobs.repeated(), []);
 });
 
-longTest('while a node leaves no job is lost, and only those of its own worker may run twice', async (t) => {
+test.serial('while a node leaves no job is lost, and only those of its own worker may run twice', async (t) => {
   const leaver = cluster.node(1);
   const jobs = new Jobs(t, 'leave', (node) => (node === leaver ? AGAIN_MS : NEVER_MS));
   await jobs.more();
@@ -53,30 +50,33 @@ longTest('while a node leaves no job is lost, and only those of its own worker m
   t.deepEqual(jobs.repeated().filter(isOfOthers), []);
 });
 
-longTest('while a node is killed no job is lost, and one runs twice only where its worker lost a link', async (t) => {
-  const jobs = new Jobs(t, 'kill', () => AGAIN_MS);
-  await jobs.more();
-  await cluster.node(2).kill();
-  await jobs.more();
-  await cluster.revive(2);
-  await jobs.end();
-  const repeated = jobs.repeated();
-  t.log(`${repeated.length} jobs ran twice`);
-  const hasLostLink = (run: Happening): boolean =>
-    jobs.errors.some(({ port, atMs }) => port === run.port && atMs > run.atMs);
-  t.deepEqual(
-    repeated.filter((run) => !hasLostLink(run)),
-    [],
-  );
-  // If the killed node is down for longer than a lock lasts, its worker finds that another one has taken its job.
-  const isExpected = ({ what, port }: Happening): boolean =>
-    /ECONN|EPIPE|may still persist|Missing lock/.test(what) ||
-    (port === cluster.node(2).port && /Lock mismatch/.test(what));
-  t.deepEqual(
-    jobs.errors.filter((error) => !isExpected(error)),
-    [],
-  );
-});
+test.serial(
+  'while a node is killed no job is lost, and one runs twice only where its worker lost a link',
+  async (t) => {
+    const jobs = new Jobs(t, 'kill', () => AGAIN_MS);
+    await jobs.more();
+    await cluster.node(2).kill();
+    await jobs.more();
+    await cluster.revive(2);
+    await jobs.end();
+    const repeated = jobs.repeated();
+    t.log(`${repeated.length} jobs ran twice`);
+    const hasLostLink = (run: Happening): boolean =>
+      jobs.errors.some(({ port, atMs }) => port === run.port && atMs > run.atMs);
+    t.deepEqual(
+      repeated.filter((run) => !hasLostLink(run)),
+      [],
+    );
+    // If the killed node is down for longer than a lock lasts, its worker finds that another one has taken its job.
+    const isExpected = ({ what, port }: Happening): boolean =>
+      /ECONN|EPIPE|may still persist|Missing lock/.test(what) ||
+      (port === cluster.node(2).port && /Lock mismatch/.test(what));
+    t.deepEqual(
+      jobs.errors.filter((error) => !isExpected(error)),
+      [],
+    );
+  },
+);
 
 /** A job that began, or an error, at the client of the node on `port`. */
 interface Happening {
