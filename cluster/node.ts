@@ -9,7 +9,6 @@ import { ClockRounds } from './clocks/clock-rounds.js';
 import { FIRST_ANSWERS_MS } from './clocks/limits.js';
 import type { WallClock } from './clocks/wall-clock.js';
 import { GapFilling } from './coordinator/asking/fill-gaps.js';
-import { answerStamp, greetWithStamp, Lateness } from './coordinator/asking/forward-stamp.js';
 import { type HeldWait, heldWrites } from './coordinator/asking/held-writes.js';
 import { Road } from './coordinator/asking/road.js';
 import { SafeCopies } from './coordinator/asking/safe-copies.js';
@@ -22,11 +21,6 @@ import { SMALL_ELEMENTS_MAX } from './coordinator/collections/limits.js';
 import { LongAnswers } from './coordinator/collections/long-answers.js';
 import { Remains } from './coordinator/collections/remains.js';
 import type { Coordination } from './coordinator/coordination.js';
-import { type Copy, copiesOf } from './coordinator/copies/each-copy.js';
-import { HedgeQueue } from './coordinator/copies/hedge.js';
-import { answerSameVersions } from './coordinator/copies/same-versions.js';
-import { WritesUnderWay } from './coordinator/copies/writes-under-way.js';
-import { Counters } from './coordinator/counters.js';
 import { InboundRequests } from './coordinator/inbound-requests.js';
 import { answerKeyCount, countKeys } from './coordinator/key-count.js';
 import { CatchUp } from './coordinator/leading/catch-up.js';
@@ -36,11 +30,11 @@ import { Leads } from './coordinator/leading/leads.js';
 import { answerOnBehalf, answerRelay, askAnyway } from './coordinator/leading/relay.js';
 import { Turns } from './coordinator/leading/turns.js';
 import { UnreadTogether } from './coordinator/leading/unread-together.js';
-import { Routes } from './coordinator/routes.js';
 import { answerTransaction } from './coordinator/transaction/answer.js';
 import { Guests } from './coordinator/transaction/guests.js';
 import { TakenKeys } from './coordinator/transaction/taken-keys.js';
 import { Transactions } from './coordinator/transaction/transactions.js';
+import { Counters } from './counters.js';
 import { Databases } from './databases/databases.js';
 import { FlushSweep } from './databases/flush-sweep.js';
 import { Evictor } from './eviction/evictor.js';
@@ -57,8 +51,13 @@ import { isElastic, type Membership } from './membership/membership.js';
 import { Messages } from './messages/messages.js';
 import { type NodeOptions, wireOf } from './options.js';
 import { Peers } from './peers.js';
+import { Routes } from './placement/routes.js';
 import type { Store } from './ports/store.js';
 import type { World } from './ports/world.js';
+import { HedgeQueue } from './quorum/hedge.js';
+import { type Copy, inspectReplicas } from './quorum/inspect-replicas.js';
+import { answerSameVersions } from './quorum/same-versions.js';
+import { WritesInFlight } from './quorum/writes-in-flight.js';
 import { reapingAgeMs } from './reaping/age.js';
 import { EarlyReaper } from './reaping/early-reaper.js';
 import { ExpiredKeys } from './reaping/expired-keys.js';
@@ -96,6 +95,7 @@ import { type ActorId, lifeOf } from './version/actor.js';
 import { ContextTokens } from './version/context-token.js';
 import type { HybridClock } from './version/hybrid-clock.js';
 import { Waiting } from './waiting/waiting.js';
+import { answerStamp, greetWithStamp, Lateness } from './wire/forward-stamp.js';
 import { LinkWatch } from './wire/link-watch.js';
 import { Peer } from './wire/peer.js';
 import { PeerService } from './wire/peer-service.js';
@@ -126,7 +126,7 @@ export class ClusterNode {
   readonly hybridClock: HybridClock;
   readonly replica: Replica;
   /** Whether further writes of clients should wait. */
-  readonly writes: WritesUnderWay;
+  readonly writes: WritesInFlight;
   /** What this node holds for nodes that could not be reached. */
   readonly hints: Hints;
   readonly reaper: Reaper;
@@ -242,7 +242,7 @@ export class ClusterNode {
     };
     this.#heldBack = heldBack;
     this.replica = new Replica(world, heldBack ?? store, identity, replicaOptions, recovered, forest);
-    this.writes = new WritesUnderWay(this.replica, options.requestTimeoutMs);
+    this.writes = new WritesInFlight(this.replica, options.requestTimeoutMs);
     const databases = new Databases(
       {
         world,
@@ -599,8 +599,8 @@ export class ClusterNode {
   }
 
   /** What each node of the key's preference list holds. Never rejects. */
-  copiesOf(address: Address): Promise<Copy[]> {
-    return copiesOf(this.#coordination, address);
+  inspectReplicas(address: Address): Promise<Copy[]> {
+    return inspectReplicas(this.#coordination, address);
   }
 
   /** Resolves when all that was acknowledged until now is safe from a loss of power. Rejects with `StoreError`. */

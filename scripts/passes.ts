@@ -35,7 +35,7 @@ function figuresOf({ program }: BuiltRevision, files: ReadonlyMap<string, number
   const linesOf = (name: string): number =>
     readFileSync(join(dirname(program), '../..', name), 'utf8').split('\n').length - 1;
   const sum = (figures: readonly number[]): number => figures.reduce((all, figure) => all + figure, 0);
-  const inCoordinator = names.filter((name) => name.startsWith('cluster/coordinator/'));
+  const inCoordinator = names.filter((name) => /^cluster\/(coordinator|quorum|placement)\//.test(name));
   return [names.length, inCoordinator.length, sum([...files.values()]), sum(names.map(linesOf))];
 }
 

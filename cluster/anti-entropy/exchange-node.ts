@@ -1,7 +1,7 @@
 import type { Governor } from '../background/governor.js';
-import type { Counters } from '../coordinator/counters.js';
-import type { Routes } from '../coordinator/routes.js';
+import type { Counters } from '../counters.js';
 import type { PeerSet } from '../peers.js';
+import type { Routes } from '../placement/routes.js';
 import type { World } from '../ports/world.js';
 import type { Replica } from '../replica/replica.js';
 import type { HybridClock } from '../version/hybrid-clock.js';

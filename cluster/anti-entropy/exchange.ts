@@ -4,7 +4,7 @@
  */
 
 import type { Pause } from '../background/pause.js';
-import { type Placement, roleAt } from '../coordinator/placement.js';
+import { type Placement, roleAt } from '../placement/placement.js';
 import { StoreError } from '../ports/store.js';
 import { compareMarks, type KeyMark } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';

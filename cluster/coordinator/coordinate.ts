@@ -1,13 +1,16 @@
 import type { Failure } from '../failure.js';
+import { isAmongPrimaries, roleAt } from '../placement/placement.js';
+import { firstReachable, type Target } from '../placement/target.js';
+import { GetOperation } from '../quorum/get.js';
+import { isNothingDone, lacksRoom } from '../quorum/outcome.js';
+import { replicate } from '../quorum/replicate.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
-import { NEVER_US } from './asking/forward-stamp.js';
+import { NEVER_US } from '../wire/forward-stamp.js';
 import type { ForwardedReply, ForwardedRequest, GetOrPut, Modification } from './asking/forwarded.js';
 import { commandsOf, encodeAnswers } from './changes/command.js';
 import { ANSWERS_MEMORY_BYTES } from './collections/limits.js';
 import type { Coordination } from './coordination.js';
-import { GetOperation } from './copies/get.js';
-import { spread } from './copies/spread.js';
 import {
   AskedChange,
   AskedCommands,
@@ -17,9 +20,6 @@ import {
   type CommandsDone,
   type Seen,
 } from './leading/asked.js';
-import { isNothingDone, lacksRoom } from './outcome.js';
-import { isAmongPrimaries, roleAt } from './placement.js';
-import { firstReachable, type Target } from './target.js';
 
 /** Long buffers that live shortly make V8 collect garbage all the time. */
 const ANSWERS_MEMORY = Buffer.allocUnsafeSlow(ANSWERS_MEMORY_BYTES);
@@ -53,7 +53,7 @@ function getOrPut(
   };
   if (request.kind === 'get') new GetOperation(node, address, undefined, done).start();
   else if (!node.takenKeys.waits(address, () => getOrPut(node, request, answer, notAfterUs))) {
-    spread(
+    replicate(
       node,
       [{ address, context: request.context, written: [request.written] }],
       { notAfterUs, reusesMemory: true },

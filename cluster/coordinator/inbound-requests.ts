@@ -1,6 +1,15 @@
 /** HOT PATH. Serves requests of peers: takes objects, returns objects, and coordinates forwarded operations. */
 
 import type { Failure } from '../failure.js';
+import { refusesTime } from '../quorum/impossible-time.js';
+import {
+  PUT_CLOCK_DRIFT,
+  PUT_LEADER_INELIGIBLE,
+  PUT_OVERLOADED,
+  PUT_STORE_FAILED,
+  PUT_STORED,
+  PUT_STORED_WITH_MORE,
+} from '../quorum/put-status.js';
 import { type Durability, type LoadWaiter, REFUSED, STORED, type WriteWaiter } from '../replica/replica.js';
 import { mergeTogether } from '../replica/when-known.js';
 import type { Address } from '../ring/address.js';
@@ -9,12 +18,12 @@ import type { ObjectBytes } from '../version/codec.js';
 import { highestCounter, objectLength, sameObject, versionFingerprint } from '../version/encoded.js';
 import type { RowGroup } from '../version/row-group.js';
 import { MalformedFields } from '../wire/byte-fields.js';
+import { decodeStamp, STAMP_BYTES, sentAtUs } from '../wire/forward-stamp.js';
 import type { KeysExpected } from '../wire/messages.js';
 import type { Inbound, PeerRequests } from '../wire/peer-service.js';
 import type { Queries } from '../wire/queries.js';
 import { QuietLog } from '../wire/quiet-log.js';
 import { knowsLeads } from '../wire/versions.js';
-import { decodeStamp, STAMP_BYTES, sentAtUs } from './asking/forward-stamp.js';
 import {
   bareReply,
   boundsFault,
@@ -28,15 +37,6 @@ import {
 import { ANSWERS_MEMORY_BYTES } from './collections/limits.js';
 import { acceptsForwarded, coordinate, isLead } from './coordinate.js';
 import type { Coordination } from './coordination.js';
-import { refusesTime } from './copies/impossible-time.js';
-import {
-  PUT_CLOCK_DRIFT,
-  PUT_NOT_LED,
-  PUT_OVERLOADED,
-  PUT_STORE_FAILED,
-  PUT_STORED,
-  PUT_STORED_WITH_MORE,
-} from './copies/put-status.js';
 import { type Asker, NOT_LEAD } from './leading/asked.js';
 import { IS_STRICT } from './strict-keys.js';
 
@@ -61,7 +61,7 @@ export class InboundRequests implements PeerRequests {
 
   refusesLead(from: Inbound, requestId: number): boolean {
     if (!this.#node.leads.isOut(from.peerId)) return false;
-    from.replyPut(requestId, PUT_NOT_LED);
+    from.replyPut(requestId, PUT_LEADER_INELIGIBLE);
     return true;
   }
 

@@ -6,13 +6,14 @@
  *   answer:    count u64
  * ```
  */
+
+import { isReachable, type Target } from '../placement/target.js';
 import type { Replica } from '../replica/replica.js';
 import type { Partition } from '../ring/slots.js';
 import { readU64, writeU64 } from '../version/words.js';
 import type { Peer, ReplyHandler } from '../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 import type { Coordination } from './coordination.js';
-import { isReachable, type Target } from './target.js';
 
 const DB_BYTES = 1;
 const QUESTION_HEADER_BYTES = 1 + DB_BYTES;

@@ -1,5 +1,6 @@
 import type { Failure } from '../failure.js';
 import type { CommandRequest, OpenKey } from '../ports/commands.js';
+import type { ReadDone } from '../quorum/get.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
 import type { Written } from '../version/encoded.js';
@@ -7,7 +8,6 @@ import type { VersionVector } from '../version/object.js';
 import type { KeysExpected } from '../wire/messages.js';
 import type { Change } from './changes/change.js';
 import type { CommandDone } from './changes/command.js';
-import type { ReadDone } from './copies/get.js';
 import type { Portable } from './transaction/joint-operation.js';
 import type { WantedKey } from './transaction/taken.js';
 

@@ -1,9 +1,9 @@
 /** What requests need of [strict keyspaces](../strict/README.md). All that is asked of a strict key is a transaction, but for some reads. */
 import type { Failure } from '../failure.js';
+import type { Target } from '../placement/target.js';
+import type { RowsToWrite } from '../quorum/row-put.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
-import type { RowsToWrite } from './copies/row-put.js';
-import type { Target } from './target.js';
 import type { ChangedKey } from './transaction/taken.js';
 
 /** null: nothing is there. Undefined: it has to be read by a transaction. */

@@ -2,7 +2,7 @@
  * FLUSHDB, FLUSHALL and SWAPDB (README.md): what this node knows of the databases, and how all nodes learn the same.
  */
 
-import type { Counters } from '../coordinator/counters.js';
+import type { Counters } from '../counters.js';
 import type { Failure } from '../failure.js';
 import type { PeerSet } from '../peers.js';
 import type { Store, StoreError } from '../ports/store.js';

@@ -4,7 +4,7 @@
  */
 import type { Governor } from '../background/governor.js';
 import { BackgroundLoop } from '../background/loop.js';
-import type { Counters } from '../coordinator/counters.js';
+import type { Counters } from '../counters.js';
 import { StoreError } from '../ports/store.js';
 import type { World } from '../ports/world.js';
 import type { FlushedRows } from '../replica/flushed-rows.js';

@@ -7,13 +7,13 @@ import { Session } from '../coordinator/asking/session.js';
 import type { Change } from '../coordinator/changes/change.js';
 import { EXPIRE_IF_SOME } from '../coordinator/changes/expire.js';
 import type { Coordination } from '../coordinator/coordination.js';
-import { spread } from '../coordinator/copies/spread.js';
-import { firstReachable } from '../coordinator/target.js';
 import type { Failure } from '../failure.js';
 import { type EvictionPolicy, isVolatile } from '../memory/eviction-policy.js';
 import { DEAD, EXPIRING, isLiveRecord, standingOf } from '../memory/record.js';
 import type { Victim } from '../memory/victims.js';
+import { firstReachable } from '../placement/target.js';
 import { StoreError } from '../ports/store.js';
+import { replicate } from '../quorum/replicate.js';
 import { type Address, isElement } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import { decodeObject } from '../version/codec.js';
@@ -279,7 +279,7 @@ export class Evictor extends BackgroundLoop {
     const context = decodeObject(record).clock;
     this.#underWay++;
     this.#fullness.leavingBytes += bytes;
-    spread({ ...node, hybridClock: dated }, [{ address, context, written: [written] }], {}, (failure) => {
+    replicate({ ...node, hybridClock: dated }, [{ address, context, written: [written] }], {}, (failure) => {
       this.#underWay--;
       this.#fullness.leavingBytes -= bytes;
       this.#hasFailed ||= failure !== undefined;

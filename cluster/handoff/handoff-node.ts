@@ -1,11 +1,11 @@
 import type { Governor } from '../background/governor.js';
-import { durabilityPlan } from '../coordinator/copies/durability.js';
-import type { Counters } from '../coordinator/counters.js';
-import type { Routes } from '../coordinator/routes.js';
+import type { Counters } from '../counters.js';
 import type { Keyspaces } from '../keyspaces/keyspaces.js';
 import type { PeerSet } from '../peers.js';
+import type { Routes } from '../placement/routes.js';
 import type { Store } from '../ports/store.js';
 import type { World } from '../ports/world.js';
+import { durabilityPlan } from '../quorum/durability.js';
 import { type Durability, FSYNC, LOG, type Replica } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';

@@ -5,9 +5,9 @@
 
 import { Pause } from '../background/pause.js';
 import type { BackgroundTask } from '../background/task.js';
-import type { HintKeeper } from '../coordinator/coordination.js';
 import { StoreError } from '../ports/store.js';
 import type { Timer } from '../ports/timers.js';
+import type { HintKeeper } from '../quorum/dependencies.js';
 import { BUFFER, type Durability, STORED, type StoreAnswer, type WriteWaiter } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';

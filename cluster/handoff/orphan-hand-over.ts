@@ -6,7 +6,7 @@
  * deletion: by the time the copy arrives there, that may be forgotten.
  */
 import { getFrom, putTo } from '../background/peer-calls.js';
-import type { Target } from '../coordinator/target.js';
+import type { Target } from '../placement/target.js';
 import type { ScannedRow } from '../replica/partition-scan.js';
 import type { Address } from '../ring/address.js';
 import { decodeObject } from '../version/codec.js';

@@ -3,10 +3,10 @@
  * is the first one that was there already when the key expired. A node that has just come back may lack the key, or have an old copy of it.
  */
 import { ask } from '../background/peer-calls.js';
-import type { Routes } from '../coordinator/routes.js';
-import { isReachable } from '../coordinator/target.js';
 import type { Keyspaces } from '../keyspaces/keyspaces.js';
 import type { PeerSet } from '../peers.js';
+import type { Routes } from '../placement/routes.js';
+import { isReachable } from '../placement/target.js';
 import type { World } from '../ports/world.js';
 import { Address, isElement } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';

@@ -1,8 +1,8 @@
 /** The part of each replica in reaping. It is the same for the node that asks and for those that are asked. */
 
-import type { Counters } from '../coordinator/counters.js';
-import type { Routes } from '../coordinator/routes.js';
+import type { Counters } from '../counters.js';
 import type { Keyspaces } from '../keyspaces/keyspaces.js';
+import type { Routes } from '../placement/routes.js';
 import type { Clock } from '../ports/clock.js';
 import { StoreError } from '../ports/store.js';
 import type { Replica } from '../replica/replica.js';

@@ -4,8 +4,8 @@
  */
 import type { Governor } from '../background/governor.js';
 import { BackgroundLoop } from '../background/loop.js';
-import type { Routes } from '../coordinator/routes.js';
 import type { Keyspaces } from '../keyspaces/keyspaces.js';
+import type { Routes } from '../placement/routes.js';
 import { StoreError } from '../ports/store.js';
 import type { World } from '../ports/world.js';
 import type { ScannedRow } from '../replica/partition-scan.js';

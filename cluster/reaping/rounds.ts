@@ -3,9 +3,9 @@
  * anything is forgotten.
  */
 import { ask } from '../background/peer-calls.js';
-import type { Routes } from '../coordinator/routes.js';
-import { isReachable } from '../coordinator/target.js';
 import type { Keyspaces } from '../keyspaces/keyspaces.js';
+import type { Routes } from '../placement/routes.js';
+import { isReachable } from '../placement/target.js';
 import type { Partition } from '../ring/slots.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';

@@ -1,7 +1,7 @@
 import { BackgroundLoop } from '../background/loop.js';
 import { ask } from '../background/peer-calls.js';
-import type { Routes } from '../coordinator/routes.js';
-import { countReachable } from '../coordinator/target.js';
+import type { Routes } from '../placement/routes.js';
+import { countReachable } from '../placement/target.js';
 import { StoreError } from '../ports/store.js';
 import type { World } from '../ports/world.js';
 import type { NodeId } from '../ring/ring.js';

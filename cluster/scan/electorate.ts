@@ -3,9 +3,9 @@
  * answer for each kind of keyspace. A walk asks for all kinds at once.
  */
 
-import type { Placement } from '../coordinator/placement.js';
-import type { Target } from '../coordinator/target.js';
 import type { Keyspaces } from '../keyspaces/keyspaces.js';
+import type { Placement } from '../placement/placement.js';
+import type { Target } from '../placement/target.js';
 
 /** The keyspaces with the same N and the same setting of `sloppy`. */
 export interface VoterClass {

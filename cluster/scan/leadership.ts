@@ -3,8 +3,8 @@
  * that it coordinates. While all nodes agree, each key belongs to one node.
  */
 import type { BackgroundTask } from '../background/task.js';
-import type { Routes } from '../coordinator/routes.js';
-import { firstReachable, isReachable, type Target } from '../coordinator/target.js';
+import type { Routes } from '../placement/routes.js';
+import { firstReachable, isReachable, type Target } from '../placement/target.js';
 import type { Timer } from '../ports/timers.js';
 import type { World } from '../ports/world.js';
 import type { Partition } from '../ring/slots.js';

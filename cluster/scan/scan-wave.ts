@@ -5,8 +5,8 @@
  */
 import { ask } from '../background/peer-calls.js';
 import type { Coordination } from '../coordinator/coordination.js';
-import { isReachable, type Target } from '../coordinator/target.js';
 import type { Failure } from '../failure.js';
+import { isReachable, type Target } from '../placement/target.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { type Electorate, electorateOf, type VoterClass, voterClassOf } from './electorate.js';
 import { type HeardPage, type HolderRole, type MergedPage, mergePages } from './merge-pages.js';

@@ -7,12 +7,13 @@
  *   end   ──> the voters                       majorities have synced the rows: the vote is forgotten
  * ```
  */
-import type { RowsToWrite } from '../coordinator/copies/row-put.js';
+
 import type { StrictTransaction } from '../coordinator/strict-keys.js';
-import type { Target } from '../coordinator/target.js';
 import { letGoAt } from '../coordinator/transaction/let-go.js';
 import { type ChangedKey, LEAD_GONE } from '../coordinator/transaction/taken.js';
 import type { Failure } from '../failure.js';
+import type { Target } from '../placement/target.js';
+import type { RowsToWrite } from '../quorum/row-put.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { joinClocks, type VersionVector } from '../version/object.js';

@@ -2,12 +2,12 @@
 import type { ExchangeNode } from '../anti-entropy/exchange-node.js';
 import type { Pause } from '../background/pause.js';
 import type { Coordination } from '../coordinator/coordination.js';
-import type { Placement } from '../coordinator/placement.js';
-import { firstReachable } from '../coordinator/target.js';
 import type { Databases } from '../databases/databases.js';
 import type { Failure } from '../failure.js';
 import type { Membership } from '../membership/membership.js';
 import type { PeerSet } from '../peers.js';
+import type { Placement } from '../placement/placement.js';
+import { firstReachable } from '../placement/target.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Calls } from './calls.js';

@@ -10,8 +10,9 @@
  *   displaced                               C                           primaries, not wanted: the k-th gives to the k-th receiver
  * ```
  */
-import { type Places, placesOf } from '../coordinator/placement.js';
+
 import type { Membership } from '../membership/membership.js';
+import { type Places, placesOf } from '../placement/placement.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 

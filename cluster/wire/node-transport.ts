@@ -7,7 +7,7 @@ import { connectShared, readingShared } from './shared-reads.js';
 
 const BACKLOG = 128;
 /** The result of a write is ignored, because users of a link ask for the queued bytes. */
-const UNHEARD = (): void => undefined;
+const IGNORE_RESULT = (): void => undefined;
 
 /** A link over a socket: TCP, or TLS on top of it. */
 export class SocketLink implements Link {
@@ -43,7 +43,7 @@ export class SocketLink implements Link {
   write(bytes: Buffer): boolean {
     const { socket } = this;
     if (socket.destroyed || socket.writableEnded) return true;
-    const isTaken = this.direct.write(bytes, UNHEARD);
+    const isTaken = this.direct.write(bytes, IGNORE_RESULT);
     if (isTaken !== undefined) return isTaken;
     socket.write(bytes);
     // Node writes at once. If nothing is queued, the kernel has copied everything.

@@ -41,10 +41,10 @@ const RULES: readonly Rule[] = [
   { centre: 'dispatch, commands', place: /^server\/(dispatch|commands|catalogue|acl|observe)/ },
   {
     centre: 'coordinator, writes',
-    place: /^cluster\/coordinator\/copies\/(put|spread|quorum|stand|successor|durability|writ)/,
+    place: /^cluster\/quorum\/(put|replicate|quorum|fallbacks|successor|durability|writ)/,
   },
-  { centre: 'coordinator, reads', place: /^cluster\/coordinator\/copies\// },
-  { centre: 'coordinator, the rest', place: /^cluster\/(coordinator|keyspaces|databases)\// },
+  { centre: 'coordinator, reads', place: /^cluster\/quorum\// },
+  { centre: 'coordinator, the rest', place: /^cluster\/(coordinator|placement|keyspaces|databases|counters)/ },
   { centre: 'version vectors', place: /^cluster\/version\// },
   { centre: 'replica, cache', place: /^cluster\/(replica|memory|journal|census)\// },
   { centre: 'peer frames', place: /^cluster\/wire\// },

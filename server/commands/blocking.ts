@@ -1,8 +1,8 @@
 /** Commands that wait until there is something in their keys, such as `BLPOP`. */
 
 import type { Keys } from '../../cluster/coordinator/keys.js';
-import { mayHaveWritten } from '../../cluster/coordinator/outcome.js';
 import type { Timer } from '../../cluster/ports/timers.js';
+import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
 import type { CollectionType } from '../../cluster/version/collection.js';
 import type { Outcome } from '../../cluster/waiting/line.js';
 import type { Block } from '../net/client-state.js';

@@ -1,5 +1,5 @@
-import { mayHaveWritten, tooFewRead } from '../../cluster/coordinator/outcome.js';
 import type { Failure } from '../../cluster/failure.js';
+import { mayHaveWritten, tooFewRead } from '../../cluster/quorum/outcome.js';
 import type { ReplySlot } from '../net/reply-line.js';
 import type { Server } from '../server.js';
 import { type Call, refuse } from './command.js';

@@ -1,5 +1,5 @@
-import { SharedOutcome } from '../../cluster/coordinator/outcome.js';
 import type { Failure } from '../../cluster/failure.js';
+import { SharedOutcome } from '../../cluster/quorum/outcome.js';
 import { BYTES_AT_ONCE, KEYS_A_BATCH, KEYS_AT_ONCE } from '../admission/limits.js';
 import type { TurnGuest } from '../admission/turn-share.js';
 import type { ClientConnection } from '../net/connection.js';

@@ -4,10 +4,10 @@
  */
 import type { Change } from '../../cluster/coordinator/changes/change.js';
 import type { ClientPut, Keys } from '../../cluster/coordinator/keys.js';
-import { ofPart } from '../../cluster/coordinator/outcome.js';
 import type { WantedKey } from '../../cluster/coordinator/transaction/taken.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Clock } from '../../cluster/ports/clock.js';
+import { ofPart } from '../../cluster/quorum/outcome.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { ObjectBytes } from '../../cluster/version/codec.js';
 import type { Written } from '../../cluster/version/encoded.js';

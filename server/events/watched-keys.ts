@@ -2,7 +2,6 @@
 
 import type { Change } from '../../cluster/coordinator/changes/change.js';
 import { type CommandDone, requestBytes } from '../../cluster/coordinator/changes/command.js';
-import type { ReadDone } from '../../cluster/coordinator/copies/get.js';
 import type {
   ClientPut,
   Keys,
@@ -15,6 +14,7 @@ import type {
 import type { WantedKey } from '../../cluster/coordinator/transaction/taken.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { CommandRequest, OpenKey } from '../../cluster/ports/commands.js';
+import type { ReadDone } from '../../cluster/quorum/get.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { ObjectBytes } from '../../cluster/version/codec.js';
 import type { Written } from '../../cluster/version/encoded.js';

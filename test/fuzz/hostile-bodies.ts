@@ -1,6 +1,5 @@
 /** Bodies of the peer protocol's requests drawn by a seed: sound ones, so that what is damaged afterwards goes deep. */
 
-import { encodeStamp } from '../../cluster/coordinator/asking/forward-stamp.js';
 import { encodeRequest, type ForwardedRequest } from '../../cluster/coordinator/asking/forwarded.js';
 import { bitfieldChange } from '../../cluster/coordinator/changes/bitfield.js';
 import type { Operate } from '../../cluster/coordinator/changes/operation.js';
@@ -24,6 +23,7 @@ import { encodeCounter } from '../../cluster/version/counter.js';
 import { COUNTER } from '../../cluster/version/kinds.js';
 import type { Sibling } from '../../cluster/version/object.js';
 import { encodeMessage } from '../../cluster/waiting/message.js';
+import { encodeStamp } from '../../cluster/wire/forward-stamp.js';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';
 import type { Prng } from '../simulation/prng.js';
 

@@ -2,7 +2,7 @@
  * Decides whether a refused request was justified. It is only if too few nodes could have served it: fewer than W (R
  * for reads) were up and could talk to each other for longer than it takes to notice. With a sloppy quorum all nodes
  * count, otherwise only the primaries of the key that hold its partition: one that has lost its disk counts again once it has
- * received all (`cluster/coordinator/placement.ts`).
+ * received all (`cluster/placement/placement.ts`).
  */
 
 import type { Failure } from '../../cluster/failure.js';

@@ -4,7 +4,7 @@
  * receive them at very different times.
  */
 import test from 'ava';
-import type { Placement } from '../../cluster/coordinator/placement.js';
+import type { Placement } from '../../cluster/placement/placement.js';
 import { longTest } from '../long-test.js';
 import { byMode, sampledVariants } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';

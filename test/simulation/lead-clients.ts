@@ -5,8 +5,8 @@
 
 import type { Session } from '../../cluster/coordinator/asking/session.js';
 import type { Keys } from '../../cluster/coordinator/keys.js';
-import { isNothingDone } from '../../cluster/coordinator/outcome.js';
 import type { Failure } from '../../cluster/failure.js';
+import { isNothingDone } from '../../cluster/quorum/outcome.js';
 import { leftToSettle } from './all-settled.js';
 import { runCommand } from './command.js';
 import {

@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava';
 import { InboundRequests } from '../../cluster/coordinator/inbound-requests.js';
 import { Leads } from '../../cluster/coordinator/leading/leads.js';
 import { Standings } from '../../cluster/coordinator/leading/standings.js';
-import { isReachable } from '../../cluster/coordinator/target.js';
+import { isReachable } from '../../cluster/placement/target.js';
 import { Peer } from '../../cluster/wire/peer.js';
 import { breaks } from './breaks.js';
 import { BUSY_MS } from './busy.js';

@@ -4,8 +4,8 @@
  */
 import type { Session } from '../../cluster/coordinator/asking/session.js';
 import type { Keys } from '../../cluster/coordinator/keys.js';
-import { mayHaveWritten } from '../../cluster/coordinator/outcome.js';
 import type { Failure } from '../../cluster/failure.js';
+import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
 import { decodeObject } from '../../cluster/version/codec.js';
 import { newestDot } from '../../cluster/version/encoded.js';
 import { foldSiblings } from '../../cluster/version/folded.js';

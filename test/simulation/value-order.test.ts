@@ -1,6 +1,6 @@
 import test from 'ava';
-import { decodeStamp, encodeStamp, STAMP_BYTES } from '../../cluster/coordinator/asking/forward-stamp.js';
 import type { World } from '../../cluster/ports/world.js';
+import { decodeStamp, encodeStamp, STAMP_BYTES } from '../../cluster/wire/forward-stamp.js';
 import type { Peer, ReplyHandler } from '../../cluster/wire/peer.js';
 import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';

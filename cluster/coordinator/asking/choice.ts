@@ -2,12 +2,13 @@
  * Decides whether only the first primary of the list may coordinate a forwarded operation, and otherwise which one will
  * probably answer first. Changes need the first one, because they run one at a time for each key.
  */
+
+import type { Placement } from '../../placement/placement.js';
+import { firstReachable, type Target } from '../../placement/target.js';
+import { LATE_MIN_US } from '../../quorum/hedge.js';
+import { nextPrimary } from '../../quorum/replica-choice.js';
 import type { Peer } from '../../wire/peer.js';
 import type { Coordination } from '../coordination.js';
-import { LATE_MIN_US } from '../copies/hedge.js';
-import { nextPrimary } from '../copies/replica-choice.js';
-import type { Placement } from '../placement.js';
-import { firstReachable, type Target } from '../target.js';
 import type { ForwardedRequest } from './forwarded.js';
 
 /** With less time than this to begin a put, a coordinator would be passed over too often because of ordinary delays. */

@@ -14,29 +14,29 @@
  */
 import assert from 'node:assert/strict';
 import type { Failure } from '../../failure.js';
+import { countReachable, isReachable } from '../../placement/target.js';
+import { refusesTime } from '../../quorum/impossible-time.js';
+import { isNothingDone, lacksRoom, mayHaveWritten, moreTelling } from '../../quorum/outcome.js';
 import { BUFFER } from '../../replica/replica.js';
 import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import { clockEntries, highestCounter } from '../../version/encoded.js';
 import { MalformedFields } from '../../wire/byte-fields.js';
+import { mayBeginForMs } from '../../wire/forward-stamp.js';
+import { IGNORE_RESULT } from '../../wire/ignore-result.js';
 import type { Peer, ReplyHandler } from '../../wire/peer.js';
 import type { Change } from '../changes/change.js';
 import { isCommand } from '../changes/command.js';
 import { ASK_AGAIN_MS, ASK_AGAIN_MS_MAX, OBJECT_ANSWERED_MAX } from '../collections/limits.js';
 import { coordinate, isLead, isPrimary, leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import { refusesTime } from '../copies/impossible-time.js';
-import { UNHEARD } from '../copies/unheard.js';
 import type { Keys } from '../keys.js';
 import { NOT_LEAD } from '../leading/asked.js';
 import { versionOfLead } from '../leading/earlier-versions.js';
 import { HOPELESS_MS, LEAD_LOOK_MS, LEAD_MS_MAX } from '../leading/limits.js';
 import { isOpening } from '../leading/runs-turns.js';
 import { RUNS_MAX } from '../limits.js';
-import { isNothingDone, lacksRoom, mayHaveWritten, moreTelling } from '../outcome.js';
-import { countReachable, isReachable } from '../target.js';
 import { changeAsTransaction } from './as-transaction.js';
-import { mayBeginForMs } from './forward-stamp.js';
 import { bareReply, changeBytes, decodeReply, type ForwardedReply, isKnownTo, type Modification } from './forwarded.js';
 import { sendAhead } from './send-ahead.js';
 
@@ -185,7 +185,7 @@ export abstract class Errand implements Modification, ReplyHandler {
     frame.answered();
     // W other nodes may hold it before it arrives here, and the next plain put of its client must replace it.
     if (object !== undefined && isPrimary(node, this.address))
-      node.replica.merge(this.address, object, BUFFER, UNHEARD);
+      node.replica.merge(this.address, object, BUFFER, IGNORE_RESULT);
     this.answered(reply, false);
   }
 

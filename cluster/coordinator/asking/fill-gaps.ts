@@ -6,15 +6,15 @@
 import type { Governor } from '../../background/governor.js';
 import type { Failure } from '../../failure.js';
 import type { LatencyRecorder } from '../../ports/latency.js';
+import { SharedOutcome } from '../../quorum/outcome.js';
+import { replicate } from '../../quorum/replicate.js';
+import type { RowPut } from '../../quorum/row-put.js';
 import { whenKnown } from '../../replica/when-known.js';
 import type { Address } from '../../ring/address.js';
 import { encodeReplacing } from '../../version/encoded.js';
 import type { Change } from '../changes/change.js';
 import { isPrimary } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import type { RowPut } from '../copies/row-put.js';
-import { spread } from '../copies/spread.js';
-import { SharedOutcome } from '../outcome.js';
 import { Session } from './session.js';
 
 /** A string for a key that may be missing. */
@@ -102,7 +102,7 @@ function fillGaps(node: Coordination, rows: readonly Gap[], counter: number, don
         ended(failure);
       });
     }
-    spread(node, together, {}, ended);
+    replicate(node, together, {}, ended);
   });
 }
 

@@ -16,19 +16,19 @@
  */
 
 import type { Failure } from '../../failure.js';
+import type { Placement } from '../../placement/placement.js';
+import { firstReachable, type Target } from '../../placement/target.js';
+import type { Hedgeable } from '../../quorum/hedge.js';
+import { isNothingDone, mayHaveWritten, moreTelling } from '../../quorum/outcome.js';
 import { highestCounter } from '../../version/encoded.js';
 import { MalformedFields } from '../../wire/byte-fields.js';
+import { encodeStamp, mayBeginForMs } from '../../wire/forward-stamp.js';
 import type { Peer, ReplyHandler } from '../../wire/peer.js';
 import { VERSION_MIN } from '../../wire/versions.js';
 import { coordinate, coordinatorOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import type { Hedgeable } from '../copies/hedge.js';
 import { ROUNDS_MAX, RUNS_MAX } from '../limits.js';
-import { isNothingDone, mayHaveWritten, moreTelling } from '../outcome.js';
-import type { Placement } from '../placement.js';
-import { firstReachable, type Target } from '../target.js';
 import { beginWithinMs, fasterPrimary, mayCoordinate } from './choice.js';
-import { encodeStamp, mayBeginForMs } from './forward-stamp.js';
 import { bareReply, decodeReply, encodeRequest, type ForwardedReply, type GetOrPut, isKnownTo } from './forwarded.js';
 import { sendAhead } from './send-ahead.js';
 

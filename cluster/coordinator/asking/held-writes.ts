@@ -4,6 +4,8 @@
  */
 import { getFrom } from '../../background/peer-calls.js';
 import type { Failure } from '../../failure.js';
+import { isReachable, type Target } from '../../placement/target.js';
+import { GetOperation } from '../../quorum/get.js';
 import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import { decodeObject, type ObjectBytes } from '../../version/codec.js';
@@ -12,9 +14,7 @@ import { LARGE } from '../../version/kinds.js';
 import { covers, type VersionVector } from '../../version/object.js';
 import { isSame, summaryAt } from '../collections/agreement.js';
 import type { Coordination } from '../coordination.js';
-import { GetOperation } from '../copies/get.js';
 import { HELD_PAUSE_MS } from '../limits.js';
-import { isReachable, type Target } from '../target.js';
 import type { Session } from './session.js';
 
 /** How long to wait. */

@@ -11,10 +11,14 @@
  *
  * Commands of all clients on one key are one errand, and so are those that come while earlier ones are under way.
  */
+
+import { replicate } from '../../quorum/replicate.js';
+import { madeRow, type RowPut } from '../../quorum/row-put.js';
 import type { Address } from '../../ring/address.js';
 import { joinBytes, newestKind } from '../../version/encoded.js';
 import { LARGE } from '../../version/kinds.js';
 import { FieldWriter } from '../../wire/byte-fields.js';
+import { encodeStamp } from '../../wire/forward-stamp.js';
 import type { Peer } from '../../wire/peer.js';
 import { knowsLeads, VERSION_MIN } from '../../wire/versions.js';
 import type { Change } from '../changes/change.js';
@@ -22,15 +26,12 @@ import { requestBytes } from '../changes/command.js';
 import { BATCHES_UNDER_WAY_MAX, OBJECT_ANSWERED_MAX } from '../collections/limits.js';
 import { isLead } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import { madeRow, type RowPut } from '../copies/row-put.js';
-import { spread } from '../copies/spread.js';
 import type { Keys } from '../keys.js';
 import { forwardThrough } from '../leading/relay.js';
 import { FRAME_BYTES_FULL, FRAME_ERRANDS_MAX } from '../limits.js';
 import type { AsksLeads, ClientCommand } from './asks-leads.js';
 import { CommandErrand } from './command-errand.js';
 import { type Carrier, ChangeErrand, type Errand, type Frame, type LeftRow } from './errand.js';
-import { encodeStamp } from './forward-stamp.js';
 import { appendRequest, changeBytes, encodeRequest, type ForwardedReply, type Modification } from './forwarded.js';
 
 /** Begins the names of reads. No name of an address has such a character. */
@@ -233,20 +234,20 @@ class LeadFrame implements Frame {
       const others: LeftRow[] = [];
       for (const row of left) {
         const { address: its } = row.errand;
-        if (row.object.length > OBJECT_ANSWERED_MAX) this.#spread([row]);
+        if (row.object.length > OBJECT_ANSWERED_MAX) this.#replicateGroup([row]);
         else if (keyspaces.ofRow(its) !== keyspace) others.push(row);
         else (routes.placement(its.partition, keyspace.n).group === placement.group ? group : others).push(row);
       }
-      if (group.length > 0) this.#spread(group);
+      if (group.length > 0) this.#replicateGroup(group);
       left = others;
     }
-    if (left.length > 0) this.#spread(left);
+    if (left.length > 0) this.#replicateGroup(left);
   }
 
   /** The rows succeed or fail together. */
-  #spread(group: readonly LeftRow[]): void {
+  #replicateGroup(group: readonly LeftRow[]): void {
     const rows = group.length === 1 ? [madeRow(group[0].errand.address, group[0].object)] : joinedRows(group);
-    spread(this.#node, rows, { heldBy: this.lead.id }, (failure) => {
+    replicate(this.#node, rows, { heldBy: this.lead.id }, (failure) => {
       for (const { errand, reply } of group) errand.replicated(reply, failure);
     });
   }

@@ -3,10 +3,10 @@
  * one byte when it is done.
  */
 import { ask } from '../../background/peer-calls.js';
+import type { Target } from '../../placement/target.js';
 import type { StoreError } from '../../ports/store.js';
 import type { Replica } from '../../replica/replica.js';
 import { type AnswerQuery, QUERY_KIND } from '../../wire/queries.js';
-import type { Target } from '../target.js';
 
 const NOTHING = Buffer.alloc(0);
 const DONE = Buffer.of(1);

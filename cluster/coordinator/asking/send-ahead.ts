@@ -1,10 +1,10 @@
+import { mayBeReaped } from '../../quorum/stray-object.js';
 import { BUFFER } from '../../replica/replica.js';
 import type { Address } from '../../ring/address.js';
 import { objectLength } from '../../version/encoded.js';
+import { IGNORE_RESULT } from '../../wire/ignore-result.js';
 import type { Peer } from '../../wire/peer.js';
 import type { Coordination } from '../coordination.js';
-import { mayBeForgotten } from '../copies/stray-copy.js';
-import { UNHEARD } from '../copies/unheard.js';
 
 /**
  * Sends what this node has taken in place of primaries to a coordinator, before an operation and on the same link.
@@ -17,6 +17,6 @@ export function sendAhead(node: Coordination, address: Address, peer: Peer): voi
   // If this node holds the key only because the partition moves, the primaries have received it too.
   if (ownPlace < written && !hints.isHinted(address)) return;
   const held = replica.peek(address);
-  if (held === undefined || held === null || mayBeForgotten(node, held)) return;
-  peer.put(UNHEARD, address, BUFFER, held, objectLength(held));
+  if (held === undefined || held === null || mayBeReaped(node, held)) return;
+  peer.put(IGNORE_RESULT, address, BUFFER, held, objectLength(held));
 }

@@ -9,6 +9,12 @@
 
 import type { Failure } from '../../failure.js';
 import type { CommandRequest } from '../../ports/commands.js';
+import { GetOperation, type ReadDone, readAlone } from '../../quorum/get.js';
+import { GetsTogether } from '../../quorum/get-together.js';
+import { SharedOutcome } from '../../quorum/outcome.js';
+import { putAlone } from '../../quorum/put-alone.js';
+import { replicate, replicateLoaded, replicateSeparately } from '../../quorum/replicate.js';
+import type { Policy, ReplicateDone, RowPut } from '../../quorum/row-put.js';
 import { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { Written } from '../../version/encoded.js';
@@ -18,13 +24,7 @@ import type { Change } from '../changes/change.js';
 import type { CommandDone } from '../changes/command.js';
 import { isPrimary, leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import { GetOperation, type ReadDone, readAlone } from '../copies/get.js';
-import { GetsTogether } from '../copies/get-together.js';
-import { putAlone } from '../copies/put-alone.js';
-import type { Policy, RowPut, SpreadDone } from '../copies/row-put.js';
-import { spread, spreadApart, spreadKnown } from '../copies/spread.js';
 import type { ClientPut, Keys, LongRead, ModifyDone, PutsDone, RunWithin, WriteDone } from '../keys.js';
-import { SharedOutcome } from '../outcome.js';
 import type { JointOperation, PlaceInLine, Portable, Ran } from '../transaction/joint-operation.js';
 import { eachOnce, type WantedKey } from '../transaction/taken.js';
 import { View } from '../transaction/view.js';
@@ -195,7 +195,7 @@ export class Session implements Keys {
   }
 
   #putHere<T>(row: RowPut, state: T, done: WriteDone<T>): void {
-    spread(this.#node, [row], this.#policy, (failure, objects) => done(state, failure, objects[0]));
+    replicate(this.#node, [row], this.#policy, (failure, objects) => done(state, failure, objects[0]));
   }
 
   #putWaits<T>(
@@ -246,7 +246,7 @@ export class Session implements Keys {
     }
     ahead.fetch();
     const isFree = here.length === rows.length && this.#order.isEmpty && !this.#order.hasReads;
-    if (isFree && !this.#areTaken(rows) && spreadKnown(this.#node, here, this.#policy, done)) return;
+    if (isFree && !this.#areTaken(rows) && replicateLoaded(this.#node, here, this.#policy, done)) return;
     void this.#putInTurn(rows, here, done);
   }
 
@@ -276,7 +276,7 @@ export class Session implements Keys {
     for (const { address, context, written } of apart) {
       within.put(address, context, written, undefined, (_state, failure) => ended(failure));
     }
-    if (together.length > 0) spread(this.#node, together, within.#policy, ended);
+    if (together.length > 0) replicate(this.#node, together, within.#policy, ended);
   }
 
   /** Read-modify-write, at the lead of the key. */
@@ -382,9 +382,9 @@ export class Session implements Keys {
   }
 
   /** This node has written nothing of the rows. Each tries again by itself, and then another node runs it, in its turn. */
-  #putElsewhere(rows: readonly RowPut[], storeFailure: Failure, done: SpreadDone): void {
+  #putElsewhere(rows: readonly RowPut[], storeFailure: Failure, done: ReplicateDone): void {
     if (rows.length > 1) {
-      spreadApart(this.#node, rows, this.#policy, done);
+      replicateSeparately(this.#node, rows, this.#policy, done);
       return;
     }
     const { address, context, written } = rows[0];

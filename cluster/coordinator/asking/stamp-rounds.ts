@@ -6,7 +6,7 @@
 import type { Peers } from '../../peers.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Timer, Timers } from '../../ports/timers.js';
-import { greetWithStamp, type Stamp } from './forward-stamp.js';
+import { greetWithStamp, type Stamp } from '../../wire/forward-stamp.js';
 
 /** Each peer gets one stamp in this time. Clocks drift at most 120 ms apart in it. */
 const ROUND_MS = 120_000;

@@ -4,13 +4,13 @@
  */
 import type { Failure } from '../../failure.js';
 import type { CommandRequest } from '../../ports/commands.js';
+import type { ReadDone } from '../../quorum/get.js';
 import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { Written } from '../../version/encoded.js';
 import type { VersionVector } from '../../version/object.js';
 import type { Change } from '../changes/change.js';
 import type { CommandDone } from '../changes/command.js';
-import type { ReadDone } from '../copies/get.js';
 import type { Keys, ModifyDone, RunWithin, WriteDone } from '../keys.js';
 import type { StrictKeys } from '../strict-keys.js';
 import { LEAD_GONE, type WantedKey } from '../transaction/taken.js';

@@ -3,7 +3,9 @@ import { ask, getFrom, putTo } from '../../background/peer-calls.js';
 import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
+import type { Target } from '../../placement/target.js';
 import { StoreError } from '../../ports/store.js';
+import { encodeSameQuestion, type HeldVersion, isSame as isSameVersion } from '../../quorum/same-versions.js';
 import { BUFFER, STORED } from '../../replica/replica.js';
 import { whenKnown } from '../../replica/when-known.js';
 import type { Address } from '../../ring/address.js';
@@ -12,8 +14,6 @@ import { MalformedFields } from '../../wire/byte-fields.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import type { Coordination } from '../coordination.js';
-import { encodeSameQuestion, type HeldVersion, isSame as isSameVersion } from '../copies/same-versions.js';
-import type { Target } from '../target.js';
 import { hiddenBy } from './element-rows.js';
 import {
   AGREE_PAUSE_MS,

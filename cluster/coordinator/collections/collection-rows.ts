@@ -1,14 +1,14 @@
 /** Where the rows of a large collection are read and written: at the own replica, or for a node that is none, at the lead (`lead-rows.ts`). */
 import type { Extent } from '../../census/collections.js';
 import type { Failure } from '../../failure.js';
+import { replicate } from '../../quorum/replicate.js';
+import type { Policy, RowPut, RowsToWrite } from '../../quorum/row-put.js';
 import type { Element, ElementRange } from '../../replica/elements.js';
 import { whenKnown } from '../../replica/when-known.js';
 import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { VersionVector } from '../../version/object.js';
 import type { Coordination } from '../coordination.js';
-import type { Policy, RowPut, RowsToWrite } from '../copies/row-put.js';
-import { spread } from '../copies/spread.js';
 import { storeFailure } from './agreed.js';
 import { END_SHARE, MANY_TIMES_SMALL } from './limits.js';
 
@@ -69,7 +69,7 @@ export class OwnRows implements RowsToRead, RowsToWrite {
 
   put(rows: readonly RowPut[], loose: Policy['loose']): Promise<Failure | undefined> {
     return new Promise((resolve) =>
-      spread(this.node, rows, loose === undefined ? {} : { loose, merges: true }, resolve),
+      replicate(this.node, rows, loose === undefined ? {} : { loose, merges: true }, resolve),
     );
   }
 }

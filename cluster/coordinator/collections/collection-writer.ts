@@ -1,5 +1,8 @@
 import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
+import { SharedOutcome } from '../../quorum/outcome.js';
+import { replicate, replicateLoaded } from '../../quorum/replicate.js';
+import type { RowPut } from '../../quorum/row-put.js';
 import { whenKnown } from '../../replica/when-known.js';
 import type { Address } from '../../ring/address.js';
 import { encodeSeen } from '../../version/collection.js';
@@ -8,9 +11,6 @@ import { LARGE } from '../../version/kinds.js';
 import { decodeHead } from '../../version/large-collection.js';
 import { joinClocks, type VersionVector } from '../../version/object.js';
 import type { Coordination } from '../coordination.js';
-import type { RowPut } from '../copies/row-put.js';
-import { spread, spreadKnown } from '../copies/spread.js';
-import { SharedOutcome } from '../outcome.js';
 import { isSame } from './agreement.js';
 import { rowsOf, rowsOfRuns } from './element-rows.js';
 import { allKnowRuns } from './element-runs.js';
@@ -101,7 +101,7 @@ export class CollectionWriter {
       if (!isWritten && before === first) return false;
       before = [];
       // Somebody else has written since. What has begun goes on beside that.
-      if (!isWritten) spread(this.#node, step, {}, stepEnded);
+      if (!isWritten) replicate(this.#node, step, {}, stepEnded);
       await new Promise<void>((resolve) => void this.#node.world.timers.after(0, resolve));
     }
     return true;
@@ -130,7 +130,7 @@ export class CollectionWriter {
       this.#close(address);
       return false;
     }
-    if (!spreadKnown(this.#node, rows, {}, ended)) return undefined;
+    if (!replicateLoaded(this.#node, rows, {}, ended)) return undefined;
     const summary = elements.knownSummary(address);
     if (summary === undefined || open.key.isMissing) this.#close(address);
     if (summary === undefined || this.#open.get(address) !== open) return true;
@@ -179,7 +179,7 @@ export class CollectionWriter {
   }
 
   #put(rows: readonly RowPut[]): Promise<Failure | undefined> {
-    return new Promise((resolve) => spread(this.#node, rows, {}, resolve));
+    return new Promise((resolve) => replicate(this.#node, rows, {}, resolve));
   }
 }
 

@@ -1,4 +1,6 @@
 /** The rows of a large collection's elements: `cluster/version/large-collection.ts`. */
+
+import type { RowPut } from '../../quorum/row-put.js';
 import type { Address } from '../../ring/address.js';
 import {
   decodeObject,
@@ -31,7 +33,6 @@ import { decodeHead, type LargeHead } from '../../version/large-collection.js';
 import { isLive, joinClocks, type Sibling, type VersionVector } from '../../version/object.js';
 import { isHidden } from '../../version/rows-ahead.js';
 import { decodeSummed, encodeSummed } from '../../version/sums.js';
-import type { RowPut } from '../copies/row-put.js';
 import type { ChangedKey } from '../transaction/taken.js';
 import { type ElementRuns, type RowRead, writtenRun } from './element-runs.js';
 

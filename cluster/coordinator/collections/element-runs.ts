@@ -7,6 +7,7 @@
  */
 import { UNPACKED_MAX } from '../../packed/packed-elements.js';
 import { PackedMap, type Packing } from '../../packed/packed-map.js';
+import type { Routes } from '../../placement/routes.js';
 import type { Address } from '../../ring/address.js';
 import type { ActorId } from '../../version/actor.js';
 import {
@@ -21,7 +22,6 @@ import {
 import type { Written } from '../../version/encoded.js';
 import { COLLECTION } from '../../version/kinds.js';
 import type { VersionVector } from '../../version/object.js';
-import type { Routes } from '../routes.js';
 import { LOOSE_RUNS_MAX, RUN_BYTES_MAX, RUN_ELEMENT_BYTES } from './limits.js';
 
 /** What a row becomes: its name and its value. */

@@ -7,6 +7,9 @@ import { BackgroundLoop } from '../../background/loop.js';
 import type { Failure } from '../../failure.js';
 import type { KeyspaceRow } from '../../keyspaces/keyspaces.js';
 import { isLiveRecord } from '../../memory/record.js';
+import { GetOperation } from '../../quorum/get.js';
+import { replicate } from '../../quorum/replicate.js';
+import { madeRow, type RowPut } from '../../quorum/row-put.js';
 import type { Address } from '../../ring/address.js';
 import { decodeObject, type ObjectBytes } from '../../version/codec.js';
 import { decodeSeen } from '../../version/collection.js';
@@ -17,9 +20,6 @@ import { type Dot, hasSeen, isLive, type VersionVector } from '../../version/obj
 import { waits } from '../../version/rows-ahead.js';
 import { isLead } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import { GetOperation } from '../copies/get.js';
-import { madeRow, type RowPut } from '../copies/row-put.js';
-import { spread } from '../copies/spread.js';
 import { AskedCommands } from '../leading/asked.js';
 import { tidiedValue } from '../transaction/one-value.js';
 import { storeFailure } from './agreed.js';
@@ -97,7 +97,7 @@ export class ElementSweep extends BackgroundLoop {
       // What comes in meanwhile stays.
       return [{ address, context: decodeObject(object).clock, written: [DELETED] }];
     });
-    if (rows.length > 0) await new Promise((resolve) => spread(this.#node, rows, {}, resolve));
+    if (rows.length > 0) await new Promise((resolve) => replicate(this.#node, rows, {}, resolve));
   }
 
   /** Deletes the rows of collections that were just deleted. */
@@ -222,7 +222,7 @@ export class ElementSweep extends BackgroundLoop {
       const left = without(isOver, object, mint);
       if (left !== undefined) rows.push(madeRow(owner.element(name), left));
     }
-    const failure = await new Promise((resolve) => spread(node, rows, { merges: true }, resolve));
+    const failure = await new Promise((resolve) => replicate(node, rows, { merges: true }, resolve));
     if (failure !== undefined) return this.#giveUp(owner);
     return page.next === undefined ? undefined : { from: page.next, hasDeleted: rows.length > 0 };
   }

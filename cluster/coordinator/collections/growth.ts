@@ -8,6 +8,9 @@
  * the collection meanwhile is newer.
  */
 import type { Failure } from '../../failure.js';
+import { replicate } from '../../quorum/replicate.js';
+import type { RowPut } from '../../quorum/row-put.js';
+import { encodeSuccessor } from '../../quorum/successor.js';
 import { whenKnown } from '../../replica/when-known.js';
 import type { Address } from '../../ring/address.js';
 import { actorBytes, readActor } from '../../version/actor.js';
@@ -25,9 +28,6 @@ import { COLLECTION, LARGE } from '../../version/kinds.js';
 import { encodeHead, type LargeHead } from '../../version/large-collection.js';
 import { type Dot, hasSeen, isLive, joinClocks, type VersionVector } from '../../version/object.js';
 import type { Coordination } from '../coordination.js';
-import type { RowPut } from '../copies/row-put.js';
-import { spread } from '../copies/spread.js';
-import { encodeSuccessor } from '../copies/successor.js';
 import { rowsOf } from './element-rows.js';
 import { ROWS_AT_ONCE, SPREAD_US_MAX } from './limits.js';
 
@@ -114,7 +114,7 @@ function known({ replica }: Coordination, addresses: readonly Address[]): Promis
 }
 
 function put(node: Coordination, rows: readonly RowPut[]): Promise<Failure | undefined> {
-  return new Promise((resolve) => spread(node, rows, {}, resolve));
+  return new Promise((resolve) => replicate(node, rows, {}, resolve));
 }
 
 /**

@@ -1,5 +1,7 @@
 import type { Failure } from '../../failure.js';
 import type { CommandRequest, OpenKey, Side } from '../../ports/commands.js';
+import { TOO_MANY_ACTORS } from '../../quorum/put-refusals.js';
+import { encodeSuccessor } from '../../quorum/successor.js';
 import { type Address, elementName, isElement } from '../../ring/address.js';
 import { encodeSeen } from '../../version/collection.js';
 import { dotAt, siblingsOffset, type Written } from '../../version/encoded.js';
@@ -7,8 +9,6 @@ import { LARGE } from '../../version/kinds.js';
 import { decodeHead } from '../../version/large-collection.js';
 import { type Dot, joinClocks } from '../../version/object.js';
 import type { Coordination } from '../coordination.js';
-import { TOO_MANY_ACTORS } from '../copies/put-refusals.js';
-import { encodeSuccessor } from '../copies/successor.js';
 import type { KeyMinting, LentKey } from '../leading/runs-turns.js';
 import { HOLD_AGAIN_MS } from '../transaction/limits.js';
 import type { ChangedKey } from '../transaction/taken.js';

@@ -6,6 +6,11 @@
 
 import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
+import { beforeWriting } from '../../quorum/outcome.js';
+import { TOO_MANY_ACTORS } from '../../quorum/put-refusals.js';
+import type { RowsToWrite } from '../../quorum/row-put.js';
+import { madeRow, type RowPut } from '../../quorum/row-put.js';
+import { encodeSuccessor } from '../../quorum/successor.js';
 import { LOT_COLLECTION_MIN } from '../../replica/limits.js';
 import type { Address } from '../../ring/address.js';
 import { actorBytes, readActor } from '../../version/actor.js';
@@ -17,12 +22,7 @@ import { encodeHead } from '../../version/large-collection.js';
 import { type Dot, joinClocks, type VersionVector } from '../../version/object.js';
 import { aheadOf } from '../../version/rows-ahead.js';
 import type { Coordination } from '../coordination.js';
-import { TOO_MANY_ACTORS } from '../copies/put-refusals.js';
-import type { RowsToWrite } from '../copies/row-put.js';
-import { madeRow, type RowPut } from '../copies/row-put.js';
-import { encodeSuccessor } from '../copies/successor.js';
 import type { KeyMinting } from '../leading/runs-turns.js';
-import { beforeWriting } from '../outcome.js';
 import { hiddenBy, writtenOf } from './element-rows.js';
 import { allKnowRuns, ElementRuns, together, writtenRun } from './element-runs.js';
 import {

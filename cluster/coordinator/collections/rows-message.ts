@@ -17,6 +17,7 @@
  * ```
  */
 import type { Summary } from '../../census/tally.js';
+import type { Policy } from '../../quorum/row-put.js';
 import type { Element, ElementRange } from '../../replica/elements.js';
 import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
@@ -24,7 +25,6 @@ import { decodeSeen, encodeSeen } from '../../version/collection.js';
 import { objectAlone } from '../../version/encoded.js';
 import type { VersionVector } from '../../version/object.js';
 import { FieldReader, FieldWriter, MalformedFields, readEach } from '../../wire/byte-fields.js';
-import type { Policy } from '../copies/row-put.js';
 import { checked, readAddress, writeAddress } from '../transaction/message.js';
 
 export type RowsQuestion = { readonly owner: Address } & (

@@ -1,13 +1,13 @@
 /** What somebody asks of one key: commands of the server, or a plain change. Its lead runs it on what the key holds (`turn.ts`). */
 import type { Failure } from '../../failure.js';
 import type { CommandRequest, OpenKey } from '../../ports/commands.js';
+import { TOO_MANY_ACTORS } from '../../quorum/put-refusals.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { Decimal } from '../../version/decimal.js';
-import { NEVER_US } from '../asking/forward-stamp.js';
+import { NEVER_US } from '../../wire/forward-stamp.js';
 import type { Change } from '../changes/change.js';
 import type { ChangeOutcome } from '../changes/held.js';
-import { TOO_MANY_ACTORS } from '../copies/put-refusals.js';
 
 const PREVIOUS_UNKNOWN: Failure = {
   code: 'OutcomeUnknown',

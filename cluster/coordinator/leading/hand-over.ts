@@ -1,5 +1,5 @@
 import type { Timers } from '../../ports/timers.js';
-import type { WritesUnderWay } from '../copies/writes-under-way.js';
+import type { WritesInFlight } from '../../quorum/writes-in-flight.js';
 import { HELD_MS } from '../transaction/limits.js';
 import type { GivesKeys } from '../transaction/taken.js';
 import type { KeyLines } from './key-lines.js';
@@ -10,7 +10,7 @@ export interface Leading {
   readonly forwarding: { readonly withinMs: number };
   readonly takenKeys: Pick<GivesKeys, 'letGoAll' | 'whenWritten'>;
   readonly keyLines: Pick<KeyLines, 'mayLack' | 'whenEnded'>;
-  readonly writes: Pick<WritesUnderWay, 'whenAnswered'>;
+  readonly writes: Pick<WritesInFlight, 'whenAnswered'>;
 }
 
 /** Resolves when nothing is under way here of the keys that another node leads now. `isTheirs`: by the name of an address. */

@@ -4,6 +4,7 @@
  */
 
 import type { KeyHeld, OpenKey } from '../../ports/commands.js';
+import { counterDatedBack, successorOf } from '../../quorum/successor.js';
 import type { Address } from '../../ring/address.js';
 import { readActor } from '../../version/actor.js';
 import { clockIn, decodeObject, type ObjectBytes } from '../../version/codec.js';
@@ -19,7 +20,6 @@ import { incrementQuickly } from '../changes/increment.js';
 import { SMALL_BYTES_MAX } from '../collections/limits.js';
 import type { HeadHeld } from '../collections/open-collections.js';
 import type { Coordination } from '../coordination.js';
-import { counterDatedBack, successorOf } from '../copies/successor.js';
 import type { Asked } from './asked.js';
 
 export class KeyView {

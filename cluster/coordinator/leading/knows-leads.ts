@@ -1,11 +1,12 @@
+import type { Placement } from '../../placement/placement.js';
+import type { Target } from '../../placement/target.js';
+import type { CaughtUpNodes, LeaderFencing } from '../../quorum/dependencies.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
-import type { Placement } from '../placement.js';
-import type { Target } from '../target.js';
 import type { QueuedChange } from './key-lines.js';
 
 /** Tells who leads, and has changes begin once this node may lead their keys. */
-export interface KnowsLeads {
+export interface KnowsLeads extends CaughtUpNodes, LeaderFencing {
   /** HOT PATH. The lead of these keys. Undefined: none of their primaries is in. */
   leadOf(placement: Placement): Target | undefined;
   /** HOT PATH. Whether others lead the keys of that node, as far as this one knows. */
@@ -18,15 +19,8 @@ export interface KnowsLeads {
   whenBack(): Promise<void> | undefined;
   /** Who can pass something on to a node that this one can't reach. Undefined: nobody, or nobody need. */
   via(id: NodeId): Peer | undefined;
-  /** HOT PATH. Whether this node and all others in reach have missed nothing. Then a read that has any primary's answer needs no more than R. */
-  readonly areAllWhole: boolean;
   /** Whether that node has missed nothing. */
   hasAll(target: Target): boolean;
-  /**
-   * How many nodes have to answer a read, beside R of them, so that they have all that was acknowledged with W = `w`. If one of these
-   * primaries, which have answered, has missed nothing, that is enough: then it is 0.
-   */
-  readersOf(primaries: readonly Target[], w: number): number;
   /** HOT PATH. Whether enough others have just answered this node, so that nobody can have taken its place. */
   isFresh(placement: Placement, w: number): boolean;
   /**
@@ -36,8 +30,6 @@ export interface KnowsLeads {
   countsSeen(placement: Placement, askedUs: number): boolean;
   /** HOT PATH. Notices that this node has stood still, also before any timer has run again. */
   look(): void;
-  /** Another node has refused what this one wrote as a lead. It leads nothing until it has heard from all in reach who is in. */
-  wasRefused(): void;
   /** This node's store fails: others lead its keys for a while. */
   stepBack(): void;
 }

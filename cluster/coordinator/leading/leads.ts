@@ -12,6 +12,10 @@
  * It tells them again after each change of what it knows, and on each new link, where this comes first. So a place that moves is handed over as
  * one whose lead comes back.
  */
+
+import type { Placement } from '../../placement/placement.js';
+import type { Routes } from '../../placement/routes.js';
+import { isReachable, type Target } from '../../placement/target.js';
 import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
 import { Address } from '../../ring/address.js';
@@ -21,9 +25,6 @@ import { readable } from '../../wire/byte-fields.js';
 import { NOTICE_MS } from '../../wire/limits.js';
 import type { Peer } from '../../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../../wire/queries.js';
-import type { Placement } from '../placement.js';
-import type { Routes } from '../routes.js';
-import { isReachable, type Target } from '../target.js';
 import { isEarlier, tellEarlier } from './earlier-versions.js';
 import { type Leading, whenHandedOver } from './hand-over.js';
 import type { QueuedChange } from './key-lines.js';

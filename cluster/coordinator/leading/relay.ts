@@ -11,9 +11,9 @@
 import { ask, askWith, type CallFault } from '../../background/peer-calls.js';
 import type { NodeId } from '../../ring/ring.js';
 import { FieldWriter } from '../../wire/byte-fields.js';
+import { decodeStamp, encodeStamp, STAMP_BYTES, type Stamp } from '../../wire/forward-stamp.js';
 import type { Peer } from '../../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND, type Queries } from '../../wire/queries.js';
-import { decodeStamp, encodeStamp, STAMP_BYTES, type Stamp } from '../asking/forward-stamp.js';
 
 const NODE_ID_BYTES = 20;
 const QUESTION = 0;

@@ -10,7 +10,13 @@
  */
 
 import type { Failure } from '../../failure.js';
+import type { Placement } from '../../placement/placement.js';
+import { firstReachable } from '../../placement/target.js';
 import { StoreError } from '../../ports/store.js';
+import { GetOperation } from '../../quorum/get.js';
+import { beforeWriting, lacksRoom, ofPart } from '../../quorum/outcome.js';
+import { replicate } from '../../quorum/replicate.js';
+import type { RowPut } from '../../quorum/row-put.js';
 import type { LoadWaiter } from '../../replica/replica.js';
 import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../version/codec.js';
@@ -25,17 +31,11 @@ import {
 } from '../../version/encoded.js';
 import { COLLECTION, COUNTER, LARGE } from '../../version/kinds.js';
 import type { Dot } from '../../version/object.js';
-import { isPast, NEVER_US } from '../asking/forward-stamp.js';
+import { isPast, NEVER_US } from '../../wire/forward-stamp.js';
 import type { LargeCollections } from '../collections/large-collections.js';
 import { AGREE_TRIES_MAX, COMMANDS_A_TURN_MAX, OBJECT_ANSWERED_MAX, OPENING_MS } from '../collections/limits.js';
 import { runOnLarge, runOnReady } from '../collections/turn-on-large.js';
 import type { Coordination } from '../coordination.js';
-import { GetOperation } from '../copies/get.js';
-import type { RowPut } from '../copies/row-put.js';
-import { spread } from '../copies/spread.js';
-import { beforeWriting, lacksRoom, ofPart } from '../outcome.js';
-import type { Placement } from '../placement.js';
-import { firstReachable } from '../target.js';
 import { type Asked, AskedChange, AskedCommands, NOT_LEAD } from './asked.js';
 import type { QueuedChange } from './key-lines.js';
 import { isLarge, isReadByAsking, KeyView } from './key-view.js';
@@ -168,8 +168,8 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
   #writesAlone(local: ObjectBytes | null): boolean {
     const view = this.#viewUnread(local);
     if (view === undefined) return false;
-    const policy = { asLead: true, compares: true, reusesMemory: true };
-    spread(this.node, [this.#rowOf(view, null)], policy, (failure, objects, isAgreed) =>
+    const policy = { asLeader: true, compares: true, reusesMemory: true };
+    replicate(this.node, [this.#rowOf(view, null)], policy, (failure, objects, isAgreed) =>
       this.wrote(failure, objects[0], isAgreed === true),
     );
     return true;
@@ -357,8 +357,8 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
     if (written?.tombstone === true && object !== null && newestKind(object) === LARGE) node.remains.add(address);
     // Who has asked alone, and has seen the key, writes it to the others: so this node has to talk to none of them.
     const isLeft = this.#isLeft(asked, written);
-    const policy = { asLead: true, onlyHere: isLeft, reusesMemory: true };
-    spread(node, [this.#rowOf(view, object)], policy, (failure, objects) =>
+    const policy = { asLeader: true, onlyHere: isLeft, reusesMemory: true };
+    replicate(node, [this.#rowOf(view, object)], policy, (failure, objects) =>
       this.#tell(asked, failure, objects[0], isLeft && !failure),
     );
     return true;

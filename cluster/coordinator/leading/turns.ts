@@ -6,14 +6,16 @@
 import assert from 'node:assert/strict';
 import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
+import { countReachable } from '../../placement/target.js';
+import { counterDatedBack, isPlainReplacement } from '../../quorum/successor.js';
 import { type Address, isElement } from '../../ring/address.js';
 import { readActor } from '../../version/actor.js';
 import { decodeObject, type ObjectBytes } from '../../version/codec.js';
 import { highestCounter, newestKind, siblingCount } from '../../version/encoded.js';
 import { COLLECTION, LARGE } from '../../version/kinds.js';
 import { decodeHead } from '../../version/large-collection.js';
+import { isPast, NEVER_US } from '../../wire/forward-stamp.js';
 import type { Peer } from '../../wire/peer.js';
-import { isPast, NEVER_US } from '../asking/forward-stamp.js';
 import { OwnRows } from '../collections/collection-rows.js';
 import { knownRows } from '../collections/collection-writer.js';
 import { besideHead } from '../collections/growth.js';
@@ -24,8 +26,6 @@ import { AGREE_TRIES_MAX, OBJECT_ANSWERED_MAX, OPENING_MS } from '../collections
 import type { LongAnswers } from '../collections/long-answers.js';
 import type { HeadHeld } from '../collections/open-collections.js';
 import type { Coordination } from '../coordination.js';
-import { counterDatedBack, isPlainReplacement } from '../copies/successor.js';
-import { countReachable } from '../target.js';
 import type { WantedKey } from '../transaction/taken.js';
 import { type Asked, AskedCommands } from './asked.js';
 import { hasTooMany, headIn, isLarge, isReadByAsking, KeyView } from './key-view.js';

@@ -9,14 +9,14 @@
  * ```
  */
 import type { KeyspaceRow } from '../../keyspaces/keyspaces.js';
+import type { Placement } from '../../placement/placement.js';
+import type { Hedgeable } from '../../quorum/hedge.js';
+import { nextPrimary } from '../../quorum/replica-choice.js';
+import { replicateLoaded } from '../../quorum/replicate.js';
+import { encodeSameQuestion, isSame } from '../../quorum/same-versions.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import type { Peer, ReplyHandler } from '../../wire/peer.js';
 import type { Coordination } from '../coordination.js';
-import type { Hedgeable } from '../copies/hedge.js';
-import { nextPrimary } from '../copies/replica-choice.js';
-import { encodeSameQuestion, isSame } from '../copies/same-versions.js';
-import { spreadKnown } from '../copies/spread.js';
-import type { Placement } from '../placement.js';
 import type { GathersUnread, UnreadRow, WritesUnread } from './writes-unread.js';
 
 /** So many are one step. */
@@ -104,7 +104,7 @@ class UnreadStep implements ReplyHandler, Hedgeable {
       peer.query(this, encodeSameQuestion(rows));
       hedges.add(this, peer, nowUs);
     }
-    const isWritten = spreadKnown(this.#node, rows, { asLead: true }, (failure, objects) => {
+    const isWritten = replicateLoaded(this.#node, rows, { asLeader: true }, (failure, objects) => {
       if (failure === undefined) {
         this.#objects = objects;
         this.#settle();

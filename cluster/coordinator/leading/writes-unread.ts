@@ -1,9 +1,9 @@
 import type { Failure } from '../../failure.js';
 import type { KeyspaceRow } from '../../keyspaces/keyspaces.js';
+import type { Placement } from '../../placement/placement.js';
+import type { RowPut } from '../../quorum/row-put.js';
+import type { HeldVersion } from '../../quorum/same-versions.js';
 import type { ObjectBytes } from '../../version/codec.js';
-import type { RowPut } from '../copies/row-put.js';
-import type { HeldVersion } from '../copies/same-versions.js';
-import type { Placement } from '../placement.js';
 
 /** What a turn writes, and what this node had before. */
 export interface UnreadRow extends RowPut, HeldVersion {}

@@ -1,14 +1,14 @@
 /** Answers what the nodes of transactions ask the leads of their keys. */
 import type { Failure } from '../../failure.js';
+import { isNothingDone } from '../../quorum/outcome.js';
 import { MalformedFields } from '../../wire/byte-fields.js';
+import { sentAtUs } from '../../wire/forward-stamp.js';
 import { FRAME_HEADER_BYTES } from '../../wire/frames.js';
 import { frameBytesMax } from '../../wire/limits.js';
 import type { AnswerQuery } from '../../wire/queries.js';
 import { QuietLog } from '../../wire/quiet-log.js';
-import { sentAtUs } from '../asking/forward-stamp.js';
 import { isLead } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import { isNothingDone } from '../outcome.js';
 import { decodeQuestion, encodeChanged, encodeFailure, encodeTaken, type TransactionQuestion } from './message.js';
 import type { TakeDone, WantedKey } from './taken.js';
 

@@ -11,6 +11,10 @@
  */
 import { ask } from '../../background/peer-calls.js';
 import type { Failure } from '../../failure.js';
+import { isReachable, type Target } from '../../placement/target.js';
+import { type DurabilityPlan, durabilityPlan } from '../../quorum/durability.js';
+import { GROUP_ROWS_MAX } from '../../quorum/limits.js';
+import { beforeWriting, isNothingDone } from '../../quorum/outcome.js';
 import { type Durability, REFUSED, STORED } from '../../replica/replica.js';
 import { NO_ROOM, whenKnown } from '../../replica/when-known.js';
 import type { NodeId } from '../../ring/ring.js';
@@ -19,10 +23,6 @@ import { readable } from '../../wire/byte-fields.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import type { Coordination } from '../coordination.js';
-import { type DurabilityPlan, durabilityPlan } from '../copies/durability.js';
-import { GROUP_ROWS_MAX } from '../limits.js';
-import { beforeWriting, isNothingDone } from '../outcome.js';
-import { isReachable, type Target } from '../target.js';
 import { letGoAt } from './let-go.js';
 import { encodeQuestion, failureIn } from './message.js';
 import type { ChangedKey } from './taken.js';

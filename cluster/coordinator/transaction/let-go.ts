@@ -1,8 +1,8 @@
+import type { Target } from '../../placement/target.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import type { Coordination } from '../coordination.js';
 import { askAnyway } from '../leading/relay.js';
-import type { Target } from '../target.js';
 import { LET_GO_AGAIN_MS, TRANSACTION_MS_MAX, TRANSACTIONS_LOOK_MS } from './limits.js';
 import { encodeQuestion, type TransactionQuestion } from './message.js';
 

@@ -40,8 +40,8 @@ import { objectFault } from '../../version/codec.js';
 import { decodeSeen, encodeSeen } from '../../version/collection.js';
 import { objectAlone } from '../../version/encoded.js';
 import { FieldReader, FieldWriter, MalformedFields, readEach } from '../../wire/byte-fields.js';
+import { decodeStamp, encodeStamp, STAMP_BYTES, type Stamp } from '../../wire/forward-stamp.js';
 import { DURABILITY_MAX } from '../../wire/limits.js';
-import { decodeStamp, encodeStamp, STAMP_BYTES, type Stamp } from '../asking/forward-stamp.js';
 import { decodeReply, encodeReply } from '../asking/forwarded.js';
 import type { ChangedKey, Taken, TakenKey, WantedKey } from './taken.js';
 

@@ -1,12 +1,12 @@
 /** Which leads a transaction asks for its keys, and what it tells them. */
 import type { Failure } from '../../failure.js';
+import type { Target } from '../../placement/target.js';
+import type { Stamp } from '../../wire/forward-stamp.js';
 import type { Peer } from '../../wire/peer.js';
 import { knowsLeads, knowsRuns, lendsRows, takesTransactions, VERSION_MAX, VERSION_MIN } from '../../wire/versions.js';
-import type { Stamp } from '../asking/forward-stamp.js';
 import { isPrimary, leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import { versionOfLead } from '../leading/earlier-versions.js';
-import type { Target } from '../target.js';
 import { nobody } from './refusals.js';
 import type { WantedKey } from './taken.js';
 

@@ -1,11 +1,11 @@
 /** Why a transaction does not begin to write. */
 import type { Failure } from '../../failure.js';
+import { countReachable } from '../../placement/target.js';
 import { type Address, elementsOf } from '../../ring/address.js';
 import { newestKind } from '../../version/encoded.js';
 import { COLLECTION } from '../../version/kinds.js';
 import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../../wire/limits.js';
 import type { Coordination } from '../coordination.js';
-import { countReachable } from '../target.js';
 import type { ChangedKey, WantedKey } from './taken.js';
 
 /** Why one of these can't be written now. `areInReach`: it is known that all their replicas are. */

@@ -1,8 +1,8 @@
 /** Runs operations on several keys: each as one step, one after the other, in one transaction. */
 import type { Failure } from '../../failure.js';
+import { beforeWriting } from '../../quorum/outcome.js';
 import type { Coordination } from '../coordination.js';
 import { LEAD_GONE_MS, LEADS_GONE_MAX, TRANSACTION_KEYS_MAX, TRANSACTION_RUNS_MAX } from '../limits.js';
-import { beforeWriting } from '../outcome.js';
 import { byKeys, inLines, type JointOperation } from './joint-operation.js';
 import { type Open, runOnKeys } from './run-on-keys.js';
 import { strictHindrance, withoutOtherGuesses } from './strict-or-not.js';

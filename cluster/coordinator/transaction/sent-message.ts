@@ -11,7 +11,7 @@
  * ```
  */
 import { FieldReader, FieldWriter, MalformedFields, readEach } from '../../wire/byte-fields.js';
-import { decodeStamp, encodeStamp, STAMP_BYTES, type Stamp } from '../asking/forward-stamp.js';
+import { decodeStamp, encodeStamp, STAMP_BYTES, type Stamp } from '../../wire/forward-stamp.js';
 
 export interface SentQuestion {
   readonly stamp: Stamp;

@@ -3,6 +3,9 @@
  * lines at its end.
  */
 import type { Failure } from '../../failure.js';
+import { isAmongPrimaries } from '../../placement/placement.js';
+import { GetOperation } from '../../quorum/get.js';
+import { GetsTogether } from '../../quorum/get-together.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { ObjectBytes } from '../../version/codec.js';
@@ -11,10 +14,7 @@ import { joinBytes, newestKind, objectAlone, siblingCount } from '../../version/
 import { LARGE } from '../../version/kinds.js';
 import { OPENING_MS } from '../collections/limits.js';
 import type { Coordination } from '../coordination.js';
-import { GetOperation } from '../copies/get.js';
-import { GetsTogether } from '../copies/get-together.js';
 import type { QueuedChange } from '../leading/key-lines.js';
-import { isAmongPrimaries } from '../placement.js';
 import type { KeysGiven } from '../strict-keys.js';
 import { KEYS_READ_AT_ONCE } from './limits.js';
 import { type ChangedKey, LEAD_GONE, type TakeDone, type Taken, type TakenKey, type WantedKey } from './taken.js';

@@ -18,6 +18,8 @@
  */
 import type { CallFault } from '../../background/peer-calls.js';
 import type { Failure } from '../../failure.js';
+import type { Target } from '../../placement/target.js';
+import { beforeWriting, isNothingDone, mayHaveWritten, ofPart } from '../../quorum/outcome.js';
 import type { NodeId } from '../../ring/ring.js';
 import { highestCounter } from '../../version/encoded.js';
 import { readable } from '../../wire/byte-fields.js';
@@ -28,9 +30,7 @@ import { areElsewhere, fetchAnswers } from '../collections/long-answers.js';
 import { leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import { askAnyway } from '../leading/relay.js';
-import { beforeWriting, isNothingDone, mayHaveWritten, ofPart } from '../outcome.js';
 import type { StrictTransaction } from '../strict-keys.js';
-import type { Target } from '../target.js';
 import { assumedKey } from './assumed-key.js';
 import { commitAtAll, type Led, ownFirst, sharedReplicas } from './commit-at-all.js';
 import { keepLettingGo, letGoAt } from './let-go.js';

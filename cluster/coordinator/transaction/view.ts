@@ -7,7 +7,9 @@
  */
 
 import type { Failure } from '../../failure.js';
+import { isReachable } from '../../placement/target.js';
 import { type CommandRequest, NotRead, type OpenKey } from '../../ports/commands.js';
+import type { ReadDone } from '../../quorum/get.js';
 import { Address } from '../../ring/address.js';
 import { readActor } from '../../version/actor.js';
 import { newestKind, type Written } from '../../version/encoded.js';
@@ -19,10 +21,8 @@ import { type CommandDone, commandChange, decodeAnswers, keyHeld } from '../chan
 import type { Applying } from '../changes/held.js';
 import { incrementQuickly } from '../changes/increment.js';
 import type { Coordination } from '../coordination.js';
-import type { ReadDone } from '../copies/get.js';
 import type { ClientPut, Keys, ModifyDone, PutsDone, RunWithin, WriteDone } from '../keys.js';
 import type { LentKey } from '../leading/runs-turns.js';
-import { isReachable } from '../target.js';
 import type { WantedKey } from './taken.js';
 import type { ViewedKey, ViewedKeys } from './viewed-keys.js';
 import { writeKey, writeOpened } from './write-key.js';

@@ -4,12 +4,12 @@
  * writes them too.
  */
 import type { Failure } from '../../failure.js';
+import { isNothingDone, ofPart } from '../../quorum/outcome.js';
+import { areOneStep, replicate } from '../../quorum/replicate.js';
+import { madeRow, type RowPut } from '../../quorum/row-put.js';
 import { joinBytes, newestLiveSibling } from '../../version/encoded.js';
 import { isPrimary } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import { madeRow, type RowPut } from '../copies/row-put.js';
-import { areOneStep, spread } from '../copies/spread.js';
-import { isNothingDone, ofPart } from '../outcome.js';
 import { ANSWER_WITHIN_MS, WRITE_AGAIN_MS, WRITE_MS_MAX } from './limits.js';
 import type { ChangedKey } from './taken.js';
 
@@ -34,7 +34,7 @@ export function writeAll(
   const beganUs = clock.monotonicUs();
   const rows = changed.map(({ address, object }) => madeRow(address, object));
   const isHere = rows.every(({ address }) => isPrimary(node, address));
-  const policy = { isDue: isPart, asLead: isHere && extent === 'led' };
+  const policy = { isDue: isPart, asLeader: isHere && extent === 'led' };
   const steps = isHere && areOneStep(node, rows) ? [rows] : inOrder(rows);
   let isAnswered = false;
   const answer: Done = (failure) => {
@@ -75,7 +75,7 @@ export function writeAll(
       else end(true);
     };
     const isKnown = isHere && step.every(({ address }) => node.replica.peek(address) !== undefined);
-    spread(node, step, policy, ended);
+    replicate(node, step, policy, ended);
     // Where the own replica has refused them nobody has them yet.
     const isLast = isKnown && at === steps.length - 1;
     if (isLast && missedHere(node, changed).length === 0) end(true);

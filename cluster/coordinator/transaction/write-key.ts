@@ -1,12 +1,12 @@
 /** Writes to the keys of a transaction. Nobody else sees it before the transaction ends. */
 import type { Failure } from '../../failure.js';
+import { TOO_MANY_ACTORS } from '../../quorum/put-refusals.js';
+import { encodeSuccessor, siblingsRefusal } from '../../quorum/successor.js';
 import { newestKind, type Written } from '../../version/encoded.js';
 import { LARGE } from '../../version/kinds.js';
 import type { VersionVector } from '../../version/object.js';
 import { withoutRows } from '../collections/element-rows.js';
 import type { Coordination } from '../coordination.js';
-import { TOO_MANY_ACTORS } from '../copies/put-refusals.js';
-import { encodeSuccessor, siblingsRefusal } from '../copies/successor.js';
 import type { ViewedKey, ViewedKeys } from './viewed-keys.js';
 
 /** `context`: as for `Keys.put`. */

@@ -2,6 +2,8 @@
 
 import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
+import type { Target } from '../../placement/target.js';
+import type { RowsToWrite } from '../../quorum/row-put.js';
 import { type Address, elementsOf } from '../../ring/address.js';
 import { decodeObject } from '../../version/codec.js';
 import { decodeCollection, type Element, elementCount } from '../../version/collection.js';
@@ -15,9 +17,7 @@ import { NEW_IN_RUNS_AT_ONCE, SMALL_BYTES_MAX } from '../collections/limits.js';
 import { type NewCollection, writeNew } from '../collections/new-collection.js';
 import { isPrimary } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import type { RowsToWrite } from '../copies/row-put.js';
 import { versionOfLead } from '../leading/earlier-versions.js';
-import type { Target } from '../target.js';
 import { ONE_VALUE_BYTES_MAX } from './limits.js';
 import type { ViewedKey, ViewedKeys } from './viewed-keys.js';
 

@@ -1,9 +1,9 @@
 /** What `DYNAMO` answers: maps in RESP3, names and values in turn in RESP2. */
 import { createHash } from 'node:crypto';
-import { type Copy, unionOf } from '../../../cluster/coordinator/copies/each-copy.js';
-import type { Role } from '../../../cluster/coordinator/placement.js';
 import type { KeyspaceRow } from '../../../cluster/keyspaces/keyspaces.js';
 import type { Member } from '../../../cluster/membership/membership.js';
+import type { Role } from '../../../cluster/placement/placement.js';
+import { type Copy, unionOf } from '../../../cluster/quorum/inspect-replicas.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Partition, Slot } from '../../../cluster/ring/slots.js';
 import { type Dot, hasSeen, type Sibling, type VersionedObject } from '../../../cluster/version/object.js';

@@ -1,5 +1,5 @@
 /** `DYNAMO STATUS`: what `cartwheel status` finds out, over the links between the nodes. */
-import { countReachable } from '../../../cluster/coordinator/target.js';
+import { countReachable } from '../../../cluster/placement/target.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import type { NodeView, RingReport, StatusReport } from '../../insight/status-report.js';
 import type { Server } from '../../server.js';

@@ -1,7 +1,7 @@
 /** `DYNAMO`: what the cluster does that Redis has no words for. */
 
-import { roleAt } from '../../../cluster/coordinator/placement.js';
 import type { Member, MemberState } from '../../../cluster/membership/membership.js';
+import { roleAt } from '../../../cluster/placement/placement.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import { type Partition, partitionOf, slotOf } from '../../../cluster/ring/slots.js';
 import { COUNTERS_PER_MS } from '../../../cluster/version/hybrid-clock.js';
@@ -57,7 +57,7 @@ function versions(call: Call): void {
   if (refusesKey(call, args[2])) return;
   const { node } = server;
   const members = membersOf(server);
-  void node.copiesOf(connection.addressOf(args[2])).then((copies) => {
+  void node.inspectReplicas(connection.addressOf(args[2])).then((copies) => {
     const timeOf = (counter: number): number => node.timeOf(counter);
     writeVersions(slot.out, placeOf(server, args[2]), copies, (id) => members.get(id), timeOf);
     slot.complete();

@@ -3,8 +3,8 @@
 import { COMPARISONS } from '../../../cluster/coordinator/changes/comparison.js';
 import { WRONG_TYPE } from '../../../cluster/coordinator/changes/held.js';
 import type { ClientPut } from '../../../cluster/coordinator/keys.js';
-import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from '../../../cluster/coordinator/limits.js';
 import type { Failure } from '../../../cluster/failure.js';
+import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from '../../../cluster/quorum/limits.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { ObjectBytes } from '../../../cluster/version/codec.js';
 import {

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { ofPart } from '../../../cluster/coordinator/outcome.js';
 import type { Failure } from '../../../cluster/failure.js';
+import { ofPart } from '../../../cluster/quorum/outcome.js';
 import { failureText } from '../../../server/commands/errors.js';
 
 /** Redis says these only of what did not run, so client libraries send such a command again. */

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { decodeStamp, STAMP_BYTES } from '../../../cluster/coordinator/asking/forward-stamp.js';
 import type { PeerSet } from '../../../cluster/peers.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
@@ -7,6 +6,7 @@ import type { ActorId } from '../../../cluster/version/actor.js';
 import { decodeObject, type ObjectBytes } from '../../../cluster/version/codec.js';
 import type { RowGroup } from '../../../cluster/version/row-group.js';
 import { FieldReader } from '../../../cluster/wire/byte-fields.js';
+import { decodeStamp, STAMP_BYTES } from '../../../cluster/wire/forward-stamp.js';
 import type { Peer, ReplyHandler } from '../../../cluster/wire/peer.js';
 
 type FailReason = 'unreachable' | 'timeout' | 'refused';

@@ -1,5 +1,4 @@
 import test from 'ava';
-import { encodeStamp } from '../../../cluster/coordinator/asking/forward-stamp.js';
 import {
   appendRequest,
   decodeReply,
@@ -9,15 +8,16 @@ import {
 } from '../../../cluster/coordinator/asking/forwarded.js';
 import { bitfieldChange } from '../../../cluster/coordinator/changes/bitfield.js';
 import { appendChange, setBitChange, setRangeChange } from '../../../cluster/coordinator/changes/string-operations.js';
-import { PUT_NOT_LED, PUT_STORED, PUT_STORED_WITH_MORE } from '../../../cluster/coordinator/copies/put-status.js';
 import { InboundRequests } from '../../../cluster/coordinator/inbound-requests.js';
 import { answerKeyCount } from '../../../cluster/coordinator/key-count.js';
+import { PUT_LEADER_INELIGIBLE, PUT_STORED, PUT_STORED_WITH_MORE } from '../../../cluster/quorum/put-status.js';
 import { BUFFER, FSYNC, LOG } from '../../../cluster/replica/replica.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import { clockEntries, highestCounter, versionFingerprint } from '../../../cluster/version/encoded.js';
 import { COUNTER_MAX } from '../../../cluster/version/hybrid-clock.js';
 import { readU64 } from '../../../cluster/version/words.js';
 import { FieldWriter } from '../../../cluster/wire/byte-fields.js';
+import { encodeStamp } from '../../../cluster/wire/forward-stamp.js';
 import { KEY_BYTES_MAX, QUIET_LINES_MAX } from '../../../cluster/wire/limits.js';
 import type { Inbound } from '../../../cluster/wire/peer-service.js';
 import { QUERY_KIND, Queries } from '../../../cluster/wire/queries.js';
@@ -115,7 +115,7 @@ test('what a node writes as a lead is refused while it is out', async (t) => {
   t.false(requests.refusesLead(replies, 1));
   (scripted.node.leads as FirstLeads).out.add(replies.peerId);
   t.true(requests.refusesLead(replies, 2));
-  t.deepEqual(replies.puts, [[2, PUT_NOT_LED]]);
+  t.deepEqual(replies.puts, [[2, PUT_LEADER_INELIGIBLE]]);
 });
 
 test('a put that compares is told whether this node holds more than the object includes', async (t) => {

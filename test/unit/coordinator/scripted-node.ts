@@ -1,25 +1,25 @@
 import assert from 'node:assert/strict';
-import { Lateness } from '../../../cluster/coordinator/asking/forward-stamp.js';
 import { Road } from '../../../cluster/coordinator/asking/road.js';
 import { Session } from '../../../cluster/coordinator/asking/session.js';
 import type { Change } from '../../../cluster/coordinator/changes/change.js';
 import { LongAnswers } from '../../../cluster/coordinator/collections/long-answers.js';
 import { Remains } from '../../../cluster/coordinator/collections/remains.js';
-import type { Coordination, HintKeeper } from '../../../cluster/coordinator/coordination.js';
-import { HedgeQueue } from '../../../cluster/coordinator/copies/hedge.js';
-import { WritesUnderWay } from '../../../cluster/coordinator/copies/writes-under-way.js';
-import { Counters } from '../../../cluster/coordinator/counters.js';
+import type { Coordination } from '../../../cluster/coordinator/coordination.js';
 import { KeyLines } from '../../../cluster/coordinator/leading/key-lines.js';
 import { Turns } from '../../../cluster/coordinator/leading/turns.js';
 import { UnreadTogether } from '../../../cluster/coordinator/leading/unread-together.js';
-import { Routes } from '../../../cluster/coordinator/routes.js';
 import type { StrictKeys } from '../../../cluster/coordinator/strict-keys.js';
 import { TakenKeys } from '../../../cluster/coordinator/transaction/taken-keys.js';
 import { Transactions } from '../../../cluster/coordinator/transaction/transactions.js';
+import { Counters } from '../../../cluster/counters.js';
 import type { Failure } from '../../../cluster/failure.js';
 import { type KeyspaceRow, Keyspaces } from '../../../cluster/keyspaces/keyspaces.js';
 import type { Member } from '../../../cluster/membership/membership.js';
+import { Routes } from '../../../cluster/placement/routes.js';
 import type { World } from '../../../cluster/ports/world.js';
+import type { HintKeeper } from '../../../cluster/quorum/dependencies.js';
+import { HedgeQueue } from '../../../cluster/quorum/hedge.js';
+import { WritesInFlight } from '../../../cluster/quorum/writes-in-flight.js';
 import {
   BUFFER,
   type Durability,
@@ -36,6 +36,7 @@ import type { ActorId } from '../../../cluster/version/actor.js';
 import { encodeObject, type ObjectBytes } from '../../../cluster/version/codec.js';
 import { HybridClock } from '../../../cluster/version/hybrid-clock.js';
 import type { VersionVector } from '../../../cluster/version/object.js';
+import { Lateness } from '../../../cluster/wire/forward-stamp.js';
 import { addressAt } from '../address-at.js';
 import { OpenedReplica, PARTITIONS } from '../replica/opened-replica.js';
 import { ManualWorld } from '../storage/manual-world.js';
@@ -174,7 +175,7 @@ export class ScriptedNode {
       takenKeys: new TakenKeys(() => coordination, new FakePeers(peers), membership.self.id),
       transactions: new Transactions(() => coordination),
       strict: { isOn: false, covers: () => false } as unknown as StrictKeys,
-      writes: new WritesUnderWay(replica, 1000),
+      writes: new WritesInFlight(replica, 1000),
       clockEntriesMax,
       objectBytesMax: 1_000_000,
       valueBytesMax: VALUE_BYTES_MAX,

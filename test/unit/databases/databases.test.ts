@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Counters } from '../../../cluster/coordinator/counters.js';
+import { Counters } from '../../../cluster/counters.js';
 import { DATABASE_ROW, loadDatabases } from '../../../cluster/databases/database-row.js';
 import { UNTOUCHED } from '../../../cluster/databases/database-state.js';
 import { Databases } from '../../../cluster/databases/databases.js';

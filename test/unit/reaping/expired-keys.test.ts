@@ -1,7 +1,7 @@
 import test from 'ava';
-import type { Routes } from '../../../cluster/coordinator/routes.js';
-import type { Target } from '../../../cluster/coordinator/target.js';
 import type { PeerSet } from '../../../cluster/peers.js';
+import type { Routes } from '../../../cluster/placement/routes.js';
+import type { Target } from '../../../cluster/placement/target.js';
 import { ExpiredKeys } from '../../../cluster/reaping/expired-keys.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Peer, ReplyHandler } from '../../../cluster/wire/peer.js';

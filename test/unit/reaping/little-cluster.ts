@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import type { Governor } from '../../../cluster/background/governor.js';
 import { answerPull } from '../../../cluster/background/pull.js';
-import { Counters } from '../../../cluster/coordinator/counters.js';
-import { Routes } from '../../../cluster/coordinator/routes.js';
+import { Counters } from '../../../cluster/counters.js';
 import { type KeyspaceRow, Keyspaces } from '../../../cluster/keyspaces/keyspaces.js';
 import type { Member, Membership } from '../../../cluster/membership/membership.js';
 import { isPresumedToHold } from '../../../cluster/membership/presumed.js';
+import { Routes } from '../../../cluster/placement/routes.js';
 import { reapingAgeMs } from '../../../cluster/reaping/age.js';
 import { Forgotten } from '../../../cluster/reaping/forgotten.js';
 import { LocalReaping } from '../../../cluster/reaping/local-reaping.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Routes } from '../../../cluster/coordinator/routes.js';
+import { Routes } from '../../../cluster/placement/routes.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { Leadership } from '../../../cluster/scan/leadership.js';

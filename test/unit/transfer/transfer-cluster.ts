@@ -1,9 +1,9 @@
 /** Nodes that hand partitions to each other, in one process. All hear at once who is a member and who holds what. */
 import assert from 'node:assert/strict';
 import type { Governor } from '../../../cluster/background/governor.js';
-import type { Placement } from '../../../cluster/coordinator/placement.js';
 import { type KeyspaceRow, Keyspaces } from '../../../cluster/keyspaces/keyspaces.js';
 import type { Member } from '../../../cluster/membership/membership.js';
+import type { Placement } from '../../../cluster/placement/placement.js';
 import { FSYNC, STORED } from '../../../cluster/replica/replica.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import { type Partition, partitionOf, slotOf } from '../../../cluster/ring/slots.js';

@@ -1,7 +1,7 @@
 /** What clients that know the slots see while partitions move. */
 import test from 'ava';
 import * as fc from 'fast-check';
-import { placesOf } from '../../../../cluster/coordinator/placement.js';
+import { placesOf } from '../../../../cluster/placement/placement.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import { type Partition, partitionOf, SLOT_COUNT, slotOf, slotsOf } from '../../../../cluster/ring/slots.js';
 import { type ClusterMap, clusterMap, nodesText } from '../../../../server/commands/cluster/cluster-map.js';

@@ -1,8 +1,8 @@
 import testOf, { type TestFn } from 'ava';
-import type { Copy } from '../../../../cluster/coordinator/copies/each-copy.js';
-import type { Role } from '../../../../cluster/coordinator/placement.js';
 import type { Member } from '../../../../cluster/membership/membership.js';
 import { StaticMembership } from '../../../../cluster/membership/static-membership.js';
+import type { Role } from '../../../../cluster/placement/placement.js';
+import type { Copy } from '../../../../cluster/quorum/inspect-replicas.js';
 import { type Partition, partitionOf, slotOf } from '../../../../cluster/ring/slots.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';
 import type { Sibling, VersionedObject } from '../../../../cluster/version/object.js';

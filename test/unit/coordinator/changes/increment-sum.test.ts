@@ -9,11 +9,11 @@ function by(units: bigint, isFloat = false): Change & { kind: 'increment' } {
   return { kind: 'increment', by: { units, scale: 0 }, isFloat };
 }
 
-const UNHEARD = (): void => undefined;
+const IGNORE_RESULT = (): void => undefined;
 
 test('only integers of one sign are summed, so many at a time, and no large ones', (t) => {
   const takes = (first: Change & { kind: 'increment' }, next: Change & { kind: 'increment' }): boolean =>
-    new IncrementSum(NO_ADDRESS, first, UNHEARD).takes(next, UNHEARD);
+    new IncrementSum(NO_ADDRESS, first, IGNORE_RESULT).takes(next, IGNORE_RESULT);
   t.true(takes(by(1n), by(1n)));
   t.true(takes(by(-1n), by(-2n)));
   t.false(takes(by(1n), by(-1n)));
@@ -22,9 +22,9 @@ test('only integers of one sign are summed, so many at a time, and no large ones
   t.false(takes(by(1n), by(1n, true)));
   t.false(takes(by(1n), by(2n ** 53n - 1n)));
   t.false(takes(by(2n ** 62n), by(1n)));
-  const sum = new IncrementSum(NO_ADDRESS, by(1n), UNHEARD);
-  for (let count = 1; count < INCREMENTS_SUMMED_MAX; count++) t.true(sum.takes(by(1n), UNHEARD));
-  t.false(sum.takes(by(1n), UNHEARD));
+  const sum = new IncrementSum(NO_ADDRESS, by(1n), IGNORE_RESULT);
+  for (let count = 1; count < INCREMENTS_SUMMED_MAX; count++) t.true(sum.takes(by(1n), IGNORE_RESULT));
+  t.false(sum.takes(by(1n), IGNORE_RESULT));
   t.is(sum.change.by.units, BigInt(INCREMENTS_SUMMED_MAX));
 });
 

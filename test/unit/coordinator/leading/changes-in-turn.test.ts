@@ -2,9 +2,9 @@ import test from 'ava';
 import { encodeReply } from '../../../../cluster/coordinator/asking/forwarded.js';
 import type { Change } from '../../../../cluster/coordinator/changes/change.js';
 import { appendChange } from '../../../../cluster/coordinator/changes/string-operations.js';
-import { PUT_NOT_LED } from '../../../../cluster/coordinator/copies/put-status.js';
 import { AskedChange } from '../../../../cluster/coordinator/leading/asked.js';
 import { KeyLines } from '../../../../cluster/coordinator/leading/key-lines.js';
+import { PUT_LEADER_INELIGIBLE } from '../../../../cluster/quorum/put-status.js';
 import { decodeObject } from '../../../../cluster/version/codec.js';
 import { AS_LEAD } from '../../../../cluster/wire/limits.js';
 import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
@@ -149,7 +149,7 @@ test('one replica that knows of another lead ends a change, which may still pers
   scripted.peer(0).gets[0]?.replySame();
   const [put] = scripted.peer(1).puts;
   t.is(put?.durability, AS_LEAD);
-  put?.reply(PUT_NOT_LED);
+  put?.reply(PUT_LEADER_INELIGIBLE);
   t.like(client.last(), { applied: false, failure: { code: 'WriteQuorumNotMet', attempted: true } });
   // A plain put needs no lead.
   client.put('other', 'value');

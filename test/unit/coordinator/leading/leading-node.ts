@@ -1,4 +1,3 @@
-import { WritesUnderWay } from '../../../../cluster/coordinator/copies/writes-under-way.js';
 import { KeyLines, type QueuedChange } from '../../../../cluster/coordinator/leading/key-lines.js';
 import { type KnownMembers, Leads } from '../../../../cluster/coordinator/leading/leads.js';
 import {
@@ -8,9 +7,10 @@ import {
   readLeadsMessage,
 } from '../../../../cluster/coordinator/leading/leads-message.js';
 import { Standings } from '../../../../cluster/coordinator/leading/standings.js';
-import type { Placement } from '../../../../cluster/coordinator/placement.js';
-import { Routes } from '../../../../cluster/coordinator/routes.js';
-import type { Target } from '../../../../cluster/coordinator/target.js';
+import type { Placement } from '../../../../cluster/placement/placement.js';
+import { Routes } from '../../../../cluster/placement/routes.js';
+import type { Target } from '../../../../cluster/placement/target.js';
+import { WritesInFlight } from '../../../../cluster/quorum/writes-in-flight.js';
 import { Address } from '../../../../cluster/ring/address.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import type { Slot } from '../../../../cluster/ring/slots.js';
@@ -41,7 +41,7 @@ export class LeadingNode {
   readonly others: FakePeers;
   readonly membership: ChangingMembership;
   readonly queues: KeyLines = new KeyLines(() => this.leads);
-  readonly writes = new WritesUnderWay({ isBehind: false, memoryBytesMax: 1_000_000 }, 1_000);
+  readonly writes = new WritesInFlight({ isBehind: false, memoryBytesMax: 1_000_000 }, 1_000);
   readonly leads: Leads;
   readonly #routes: Routes;
 

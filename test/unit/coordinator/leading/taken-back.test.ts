@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { PUT_STORED, PUT_STORED_WITH_MORE } from '../../../../cluster/coordinator/copies/put-status.js';
+import { PUT_STORED, PUT_STORED_WITH_MORE } from '../../../../cluster/quorum/put-status.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../../../../cluster/version/codec.js';
 import { encodeCounter, increment } from '../../../../cluster/version/counter.js';
 import { startingAt } from '../../../../cluster/version/counter-fold.js';

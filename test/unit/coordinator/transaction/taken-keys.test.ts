@@ -1,6 +1,5 @@
 import test from 'ava';
 import type { Change } from '../../../../cluster/coordinator/changes/change.js';
-import { PUT_NOT_LED } from '../../../../cluster/coordinator/copies/put-status.js';
 import {
   HOLD_AGAIN_MS,
   LET_GO_AGAIN_MS,
@@ -10,6 +9,7 @@ import {
 } from '../../../../cluster/coordinator/transaction/limits.js';
 import type { HeldThere } from '../../../../cluster/coordinator/transaction/taken.js';
 import type { Failure } from '../../../../cluster/failure.js';
+import { PUT_LEADER_INELIGIBLE } from '../../../../cluster/quorum/put-status.js';
 import { joinBytes } from '../../../../cluster/version/encoded.js';
 import { AS_LEAD } from '../../../../cluster/wire/limits.js';
 import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
@@ -123,7 +123,7 @@ test('a transaction that another lead has overtaken is not written again and aga
   );
   const [put] = scripted.peer(0).puts;
   t.is(put?.durability, AS_LEAD);
-  put?.reply(PUT_NOT_LED);
+  put?.reply(PUT_LEADER_INELIGIBLE);
   t.like(await answered, { code: 'WriteQuorumNotMet', attempted: true });
   t.false(takenKeys.isTaken(address));
   await scripted.advance(10 * WRITE_AGAIN_MS);

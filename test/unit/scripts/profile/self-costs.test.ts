@@ -2,7 +2,7 @@ import test from 'ava';
 import { allocationCosts, cpuCosts, sumBy } from '../../../../scripts/profile/self-costs.js';
 
 const ROOT = { functionName: '(root)', url: '', lineNumber: -1 };
-const PUT = { functionName: 'put', url: 'file:///x/dist/cluster/coordinator/copies/put.js', lineNumber: 9 };
+const PUT = { functionName: 'put', url: 'file:///x/dist/cluster/quorum/put.js', lineNumber: 9 };
 const NATIVE = { functionName: 'set', url: '', lineNumber: -1 };
 const IDLE = { functionName: '(idle)', url: '', lineNumber: -1 };
 

@@ -1,0 +1,86 @@
+/** What quorum reads and writes use of their node. The layers above implement `HintKeeper` and the two views of leader eligibility. */
+import type { Counters } from '../counters.js';
+import type { Keyspaces } from '../keyspaces/keyspaces.js';
+import type { Routes } from '../placement/routes.js';
+import type { Target } from '../placement/target.js';
+import type { LatencyRecorder } from '../ports/latency.js';
+import type { World } from '../ports/world.js';
+import type { Durability, Replica, StoreAnswer, WriteWaiter } from '../replica/replica.js';
+import type { Address } from '../ring/address.js';
+import type { NodeId } from '../ring/ring.js';
+import type { Identity } from '../storage/identity.js';
+import type { ActorId } from '../version/actor.js';
+import type { HybridClock } from '../version/hybrid-clock.js';
+import type { HedgeQueue } from './hedge.js';
+import type { WritesInFlight } from './writes-in-flight.js';
+
+/** Records which nodes have missed writes of which keys, for hinted handoff. */
+export interface HintKeeper {
+  /** `target` has missed an object that this node holds. The caller does not wait for the hint to be stored. */
+  note(target: NodeId, address: Address): void;
+  /**
+   * As `note`, for a fallback of `target`. Returns STORED if the hint is already as durable as requested; otherwise `waiter` is called
+   * when it is. A hint beyond the limits is dropped and counted, but the result is the same, because the object itself stays.
+   */
+  keep(target: NodeId, address: Address, durability: Durability, waiter: WriteWaiter): StoreAnswer;
+  /** The elements of a collection of which `target` has missed writes. */
+  missedElements(target: NodeId, owner: Address): readonly Address[];
+  /** Whether this node knows of any node that has missed writes of the key. */
+  isHinted(address: Address): boolean;
+}
+
+/** Which nodes have caught up with the writes that they missed while they were down. */
+export interface CaughtUpNodes {
+  /** HOT PATH. Whether this node and all reachable nodes are caught up. A read that includes a primary then needs only R responses. */
+  readonly areAllWhole: boolean;
+  /**
+   * How many responses a read needs, besides R, to see every write acknowledged with W = `w`. It is 0 if one of `primaries`, which have
+   * responded, is caught up.
+   */
+  readersOf(primaries: readonly Target[], w: number): number;
+}
+
+export interface LeaderFencing {
+  /** A replica has rejected a write of this node as leader. It leads no key until all reachable nodes have confirmed who is eligible. */
+  wasRefused(): void;
+}
+
+/** For finding the replicas of a key. */
+export interface PlacementDependencies {
+  readonly replica: Replica;
+  readonly routes: Routes;
+  readonly keyspaces: Keyspaces;
+}
+
+/** For building the object that a put leaves. */
+export interface VersioningDependencies {
+  readonly replica: Replica;
+  readonly identity: Identity;
+  readonly hybridClock: HybridClock;
+  readonly counters: Counters;
+  readonly clockEntriesMax: number;
+  /** A put is rejected if it would leave several siblings whose total size exceeds this. */
+  readonly objectBytesMax: number;
+  /** Whether an actor belongs to a current member of the cluster, as far as this node knows. */
+  isMember(actor: ActorId): boolean;
+}
+
+export interface ReadDependencies extends PlacementDependencies {
+  readonly world: World;
+  readonly hybridClock: HybridClock;
+  readonly counters: Counters;
+  readonly hints: HintKeeper;
+  readonly hedges: HedgeQueue;
+  readonly leads: CaughtUpNodes;
+  readonly getLatency: LatencyRecorder;
+  /** A fallback's objects that are older than this are not passed to primaries (see `mayBeReaped`). At most the tombstone grace period. */
+  readonly strayCopyMaxMs: number;
+}
+
+export interface WriteDependencies extends PlacementDependencies, VersioningDependencies {
+  readonly world: World;
+  readonly hints: HintKeeper;
+  readonly writes: WritesInFlight;
+  readonly leads: LeaderFencing;
+  readonly putLatency: LatencyRecorder;
+}

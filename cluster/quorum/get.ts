@@ -1,0 +1,356 @@
+/**
+ * HOT PATH. One get (Dynamo §4.5). Reads the own replica and R - 1 others, returns the join of what they hold, and
+ * repairs those that hold something else, behind the reply. The others get the fingerprint of the own version, and send
+ * no value if they have the same. For each replica that fails or is late, one more is asked. Other nodes stand in for
+ * primaries that can't be reached (Dynamo §4.6, sloppy quorum).
+ */
+
+import type { Failure } from '../failure.js';
+import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
+import type { Placement } from '../placement/placement.js';
+import { BUFFER, type Durability, LOG, type LoadWaiter } from '../replica/replica.js';
+import type { Address } from '../ring/address.js';
+import type { ObjectBytes } from '../version/codec.js';
+import {
+  highestCounter,
+  joinBytes,
+  objectLength,
+  sameObject,
+  siblingCount,
+  versionFingerprint,
+} from '../version/encoded.js';
+import { IGNORE_RESULT } from '../wire/ignore-result.js';
+import type { Peer, ReplyHandler } from '../wire/peer.js';
+import type { ReadDependencies } from './dependencies.js';
+import { localReplicaCounts, primaryCoveredLocally } from './fallbacks.js';
+import type { Hedgeable } from './hedge.js';
+import { refusesTime } from './impossible-time.js';
+import { nextPrimary, primaryToTry } from './replica-choice.js';
+import { mayBeReaped } from './stray-object.js';
+
+/** The result of a get. `object` is undefined if no replica holds the key. Bytes may follow it. */
+export type ReadDone<T> = (state: T, failure: Failure | undefined, object: ObjectBytes | undefined) => void;
+
+/**
+ * The result of a get if the own replica is enough and has the key in memory (null: it holds nothing of it). Undefined:
+ * a `GetOperation` is needed. This takes less than a microsecond, and is recorded as such.
+ */
+export function readAlone(node: ReadDependencies, address: Address): ObjectBytes | null | undefined {
+  const { counters, getLatency, replica } = node;
+  if (!replica.serves(address.partition)) return undefined;
+  const object = replica.peek(address);
+  if (object === undefined) return undefined;
+  counters.coordinated_gets++;
+  counters.sawVersions(object === null ? 0 : siblingCount(object));
+  getLatency.record(0);
+  return object;
+}
+
+export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
+  readonly #node: ReadDependencies;
+  readonly #address: Address;
+  readonly #keyspace: KeyspaceRow;
+  readonly #state: T;
+  readonly #done: ReadDone<T>;
+  readonly #startedUs: number;
+  readonly #placement: Placement;
+  readonly #r: number;
+  #best: ObjectBytes | null = null;
+  #fingerprint = 0;
+  /** Bit i of each: the primary at index i was asked; has answered or failed; holds the same as this node. */
+  #askedMask = 0;
+  #endedMask = 0;
+  #sameMask = 0;
+  /** Fallbacks with a lower index were asked, or can't be asked. */
+  #nextFallback: number;
+  /** By index: a primary's version if it differed from ours. Most gets never need it. */
+  #different: (ObjectBytes | null | undefined)[] | undefined;
+  #outstanding = 0;
+  /** Whether the own replica's answer counts. It does from the start, unless the replica could not be read. */
+  #answered = 1;
+  #localFailure: Failure | undefined;
+  /** What the own replica holds of the result, as far as this get knows. */
+  #held: ObjectBytes | null = null;
+  #asking = false;
+  #finished = false;
+
+  constructor(
+    node: ReadDependencies,
+    address: Address,
+    state: T,
+    done: ReadDone<T>,
+    keyspace = node.keyspaces.ofRow(address),
+    placement = node.routes.placement(address.partition, keyspace.n),
+  ) {
+    this.#node = node;
+    this.#address = address;
+    this.#keyspace = keyspace;
+    this.#placement = placement;
+    this.#r = Math.min(keyspace.r, placement.n);
+    this.#nextFallback = placement.n;
+    this.#state = state;
+    this.#done = done;
+    this.#startedUs = node.world.clock.monotonicUs();
+  }
+
+  start(): void {
+    this.#node.counters.coordinated_gets++;
+    const { replica } = this.#node;
+    const object = replica.peek(this.#address);
+    // A copy that does not count is not waited for.
+    if (object === undefined && replica.serves(this.#address.partition)) replica.load(this.#address, this);
+    else this.#readOthers(object ?? null, this.#startedUs);
+  }
+
+  loaded(failure: Failure | undefined, object: ObjectBytes | undefined): void {
+    const { replica, world } = this.#node;
+    if (failure?.code === 'Overloaded') {
+      this.#finish(failure);
+      return;
+    }
+    if (failure !== undefined) {
+      this.#localFailure = failure;
+      this.#answered = 0;
+    }
+    const local = replica.peek(this.#address) ?? object ?? null;
+    this.#readOthers(local, world.clock.monotonicUs());
+  }
+
+  late(peer: Peer): void {
+    if (this.#finished || this.#hasEnded(peer)) return;
+    // Fallbacks are asked only in place of primaries: N nodes in all.
+    if (this.#answered + this.#outstanding >= this.#placement.n) return;
+    this.#asking = true;
+    if (this.#askNext(this.#node.world.clock.monotonicUs())) this.#node.counters.hedged_reads++;
+    this.#asking = false;
+    this.#advance();
+  }
+
+  getReplied(peer: Peer, same: boolean, object: Buffer | undefined): void {
+    if (object !== undefined && refusesTime(this.#node, highestCounter(object), peer.id)) {
+      this.failed(peer);
+      return;
+    }
+    const place = this.#placeOf(peer);
+    this.#endedMask |= bitOf(place);
+    this.#outstanding--;
+    this.#answered++;
+    if (place >= this.#placement.n) this.#takeFallback(object);
+    else if (same) this.#sameMask |= 1 << place;
+    else this.#takeDifferent(place, object);
+    this.#advance();
+  }
+
+  failed(peer: Peer): void {
+    this.#endedMask |= bitOf(this.#placeOf(peer));
+    this.#outstanding--;
+    // Called from within the loop that asks, which goes on itself.
+    if (this.#asking) return;
+    if (!this.#finished) this.#askUntilEnough(this.#node.world.clock.monotonicUs());
+    this.#advance();
+  }
+
+  putReplied(): void {
+    throw new Error('a get was answered as a put');
+  }
+
+  forwardReplied(): void {
+    throw new Error('a get was answered as a forwarded request');
+  }
+
+  #readOthers(local: ObjectBytes | null, nowUs: number): void {
+    // After starting over, the own copy lacks what this node has acknowledged before.
+    if (!this.#node.replica.serves(this.#address.partition) || !localReplicaCounts(this.#placement)) this.#answered = 0;
+    this.#best = local;
+    this.#held = local;
+    if (this.#answered < this.#r) {
+      this.#fingerprint = local === null ? 0 : this.#node.replica.fingerprint(this.#address, local);
+      this.#askUntilEnough(nowUs);
+      this.#tryAgain(nowUs);
+    }
+    this.#advance();
+  }
+
+  /** How many have to answer where those who have may have missed something while they were away. */
+  #readersNeeded(): number {
+    const { leads } = this.#node;
+    const { r, sloppy, w, n: nodes } = this.#keyspace;
+    const { isPrimary, n, ownPlace, targets } = this.#placement;
+    // Where nobody stands in, any R of the N have an answer of W.
+    if (!sloppy || r + w <= nodes || (isPrimary && leads.areAllWhole)) return 0;
+    const isOwnCounted = this.#localFailure === undefined && this.#node.replica.serves(this.#address.partition);
+    const primaries = targets.filter((_target, place) => {
+      if (place >= n) return false;
+      if (place === ownPlace) return isOwnCounted;
+      return (this.#sameMask & bitOf(place)) !== 0 || this.#different?.[place] !== undefined;
+    });
+    return leads.readersOf(primaries, Math.min(w, n));
+  }
+
+  #asksOneMore(): boolean {
+    this.#asking = true;
+    const asks = this.#askNext(this.#node.world.clock.monotonicUs());
+    this.#asking = false;
+    return asks;
+  }
+
+  #askUntilEnough(nowUs: number): void {
+    this.#asking = true;
+    let asked = true;
+    while (asked && this.#answered + this.#outstanding < this.#r) asked = this.#askNext(nowUs);
+    this.#asking = false;
+  }
+
+  /** Asks one more reachable replica, the one that will probably answer first. Returns whether there was one. */
+  #askNext(nowUs: number): boolean {
+    let place = nextPrimary(this.#placement, this.#askedMask, nowUs);
+    if (place < 0) place = this.#nextFallbackToAsk();
+    const peer = this.#placement.targets[place]?.peer;
+    if (peer === undefined) return false;
+    this.#ask(place, peer);
+    this.#node.hedges.add(this, peer, nowUs);
+    return true;
+  }
+
+  #ask(place: number, peer: Peer): void {
+    this.#askedMask |= bitOf(place);
+    this.#outstanding++;
+    peer.get(this, this.#address, this.#fingerprint);
+  }
+
+  /** From time to time a get also asks a replica that is usually passed over, without waiting for it. */
+  #tryAgain(nowUs: number): void {
+    const place = primaryToTry(this.#placement, this.#askedMask, nowUs);
+    const peer = this.#placement.targets[place]?.peer;
+    if (peer === undefined) return;
+    this.#asking = true;
+    this.#ask(place, peer);
+    this.#asking = false;
+  }
+
+  #hasEnded(peer: Peer): boolean {
+    return (this.#endedMask & bitOf(this.#placeOf(peer))) !== 0;
+  }
+
+  #nextFallbackToAsk(): number {
+    if (!this.#keyspace.sloppy) return -1;
+    const { targets } = this.#placement;
+    while (this.#nextFallback < targets.length) {
+      const place = this.#nextFallback++;
+      if (targets[place]?.peer?.reachable() === true) return place;
+    }
+    return -1;
+  }
+
+  #placeOf(peer: Peer): number {
+    const { targets } = this.#placement;
+    let place = 0;
+    while (targets[place]?.peer !== peer) place++;
+    return place;
+  }
+
+  #takeDifferent(place: number, object: Buffer | undefined): void {
+    const theirs = object === undefined ? null : Buffer.from(object);
+    this.#different ??= [];
+    this.#different[place] = theirs;
+    if (theirs !== null) this.#best = this.#best === null ? theirs : joinBytes(this.#best, theirs);
+  }
+
+  /** What a fallback holds is given to the primaries. The fallback itself is not repaired. */
+  #takeFallback(object: Buffer | undefined): void {
+    if (object === undefined || mayBeReaped(this.#node, object)) return;
+    this.#best = this.#best === null ? Buffer.from(object) : joinBytes(this.#best, Buffer.from(object));
+    this.#different ??= [];
+  }
+
+  #advance(): void {
+    const r = this.#r;
+    if (!this.#finished) {
+      if (this.#answered >= r) {
+        const needed = this.#readersNeeded();
+        if (this.#answered >= needed) this.#finish(undefined);
+        else if (this.#outstanding === 0 && !this.#asksOneMore()) {
+          this.#finish({ code: 'ReadQuorumNotMet', answered: this.#answered, needed });
+        }
+      }
+      // All reachable nodes were asked.
+      else if (this.#answered + this.#outstanding < r) {
+        this.#finish(this.#localFailure ?? { code: 'ReadQuorumNotMet', answered: this.#answered, needed: r });
+      }
+    }
+    if (this.#outstanding === 0 && this.#different !== undefined) this.#repair(this.#different);
+  }
+
+  #finish(failure: Failure | undefined): void {
+    this.#finished = true;
+    const { counters, getLatency, world } = this.#node;
+    if (failure?.code === 'ReadQuorumNotMet') counters.read_quorum_failures++;
+    if (failure === undefined) {
+      this.#best = this.#unflushed(this.#best);
+      counters.sawVersions(this.#best === null ? 0 : siblingCount(this.#best));
+      // Before the client gets the answer, because its next SET must replace what was read.
+      this.#holdBest();
+    }
+    getLatency.record(world.clock.monotonicUs() - this.#startedUs);
+    this.#done(this.#state, failure, failure === undefined ? (this.#best ?? undefined) : undefined);
+  }
+
+  /** Merges the result into the own replica, if that lacks any of it. */
+  #holdBest(): void {
+    const { counters, replica } = this.#node;
+    const best = this.#best;
+    if (best === null || best === this.#held) return;
+    this.#held = best;
+    counters.read_repairs++;
+    const object = best.subarray(0, objectLength(best));
+    const { isPrimary, targets, n } = this.#placement;
+    if (!isPrimary) {
+      // The replica keeps the object beyond this turn.
+      const primary = primaryCoveredLocally(targets, n);
+      if (primary !== undefined) this.#node.hints.note(primary, this.#address);
+    }
+    replica.merge(this.#address, object, this.#repairDurability(), IGNORE_RESULT);
+  }
+
+  /** Sends the join to every replica that answered with something else (Dynamo §5). */
+  #repair(different: readonly (ObjectBytes | null | undefined)[]): void {
+    this.#different = undefined;
+    this.#best = this.#unflushed(this.#best);
+    this.#holdBest();
+    const best = this.#best;
+    if (best === null) return;
+    const { counters } = this.#node;
+    const durability = this.#repairDurability();
+    const length = objectLength(best);
+    const { n, targets } = this.#placement;
+    for (let place = 0; place < n; place++) {
+      if (!this.#lacks(place, best, different[place])) continue;
+      counters.read_repairs++;
+      targets[place]?.peer?.put(IGNORE_RESULT, this.#address, durability, best, length);
+    }
+  }
+
+  /** Whether the node at that index has answered with something other than `best`. */
+  #lacks(place: number, best: ObjectBytes, answered: ObjectBytes | null | undefined): boolean {
+    // The own copy may have changed since the others were asked. Its fingerprint stands for the old one.
+    if ((this.#sameMask & (1 << place)) !== 0) return versionFingerprint(best) !== this.#fingerprint;
+    return answered === null || (answered !== undefined && !sameObject(answered, best));
+  }
+
+  /**
+   * Filters out what was flushed. It may have been read before this node heard of the flush, or from a node that has
+   * not heard of it yet. It must neither be shown nor sent back.
+   */
+  #unflushed(object: ObjectBytes | null): ObjectBytes | null {
+    return object === null ? null : (this.#node.replica.survivorsOf(this.#address.db, object) ?? null);
+  }
+
+  #repairDurability(): Durability {
+    return this.#keyspace.durability === 'buffer' ? BUFFER : LOG;
+  }
+}
+
+/** The bit for an index in the masks. None for higher indexes, which only fallbacks have. */
+function bitOf(place: number): number {
+  return place < 31 ? 1 << place : 0;
+}

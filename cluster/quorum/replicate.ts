@@ -1,0 +1,206 @@
+/**
+ * HOT PATH. The way of rows to their replicas, one row or many.
+ *
+ * Rows whose replicas are the same nodes, and that have the same settings, are a *group*. A group is one write
+ * (`quorum-write.ts`): one frame to each node, which has all of its rows in one step or none, in memory and on its disk.
+ */
+
+import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
+import type { Placement } from '../placement/placement.js';
+import { whenKnown } from '../replica/when-known.js';
+import type { Address } from '../ring/address.js';
+import type { ObjectBytes } from '../version/codec.js';
+import type { WriteDependencies } from './dependencies.js';
+import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from './limits.js';
+import { SharedOutcome } from './outcome.js';
+import { QuorumWrite } from './quorum-write.js';
+import type { Policy, ReplicateDone, RowPut } from './row-put.js';
+
+/**
+ * Writes rows, each group in one step. Keys that are not in memory are loaded first. Calls `done` once all rows are written
+ * or have failed, with the first failure. That may be during this call.
+ */
+export function replicate(node: WriteDependencies, rows: readonly RowPut[], policy: Policy, done: ReplicateDone): void {
+  if (rows.length === 1) {
+    const write = writeOfOne(node, rows, policy, done);
+    if (!write.start()) write.startWhenLoaded();
+  } else if (!replicateLoaded(node, rows, policy, done)) replicateWhenLoaded(node, rows, policy, done);
+}
+
+/** As `replicate`, if all keys are in memory. Returns false if not; then nothing has happened. */
+export function replicateLoaded(
+  node: WriteDependencies,
+  rows: readonly RowPut[],
+  policy: Policy,
+  done: ReplicateDone,
+): boolean {
+  if (rows.length === 1) return writeOfOne(node, rows, policy, done).start();
+  const groups = groupsOf(node, rows);
+  if (groups.length === 1 && groups[0].isOneStep) return groups[0].start(node, policy, done);
+  if (rows.some(({ address }) => node.replica.peek(address) === undefined)) return false;
+  const parts = new Parts(rows.length, policy, done);
+  for (const group of groups) {
+    if (group.isOneStep && group.start(node, parts.policy, parts.doneFor(group.places))) continue;
+    for (const place of group.places) replicate(node, [rows[place]], parts.policy, parts.doneFor([place]));
+  }
+  if (rows.length === 0) done(undefined, []);
+  return true;
+}
+
+/** As `replicate`, but each row is a write of its own. */
+export function replicateSeparately(
+  node: WriteDependencies,
+  rows: readonly RowPut[],
+  policy: Policy,
+  done: ReplicateDone,
+): void {
+  const parts = new Parts(rows.length, policy, done);
+  for (const [place, row] of rows.entries()) replicate(node, [row], parts.policy, parts.doneFor([place]));
+}
+
+/** Whether the rows would be written in one step. */
+export function areOneStep(node: WriteDependencies, rows: readonly RowPut[]): boolean {
+  const [group, ...others] = groupsOf(node, rows);
+  return others.length === 0 && (rows.length === 1 || group?.isOneStep === true);
+}
+
+function writeOfOne(
+  node: WriteDependencies,
+  rows: readonly RowPut[],
+  policy: Policy,
+  done: ReplicateDone,
+): QuorumWrite {
+  const { address } = rows[0];
+  const keyspace = node.keyspaces.ofRow(address);
+  return new QuorumWrite(node, rows, keyspace, node.routes.placement(address.partition, keyspace.n), policy, done);
+}
+
+function replicateWhenLoaded(
+  node: WriteDependencies,
+  rows: readonly RowPut[],
+  policy: Policy,
+  done: ReplicateDone,
+): void {
+  const { replica, writes } = node;
+  const bytes = rows.reduce((sum, row) => sum + bytesOf(row), 0);
+  writes.begin(bytes);
+  const addresses = rows.map(({ address }) => address);
+  whenKnown(replica, addresses, (failure) => {
+    writes.end(bytes);
+    if (failure !== undefined || !replicateLoaded(node, rows, policy, done))
+      replicateSeparately(node, rows, policy, done);
+  });
+}
+
+/** Collects the results of rows that take several writes. */
+class Parts {
+  /** For each of these writes. */
+  readonly policy: Policy;
+  readonly #done: ReplicateDone;
+  readonly #objects: ObjectBytes[] = [];
+  readonly #outcome = new SharedOutcome();
+  #missingRows: number;
+
+  constructor(rowCount: number, policy: Policy, done: ReplicateDone) {
+    // Objects are kept until the last write has ended.
+    this.policy = policy.reusesMemory === true ? { ...policy, reusesMemory: false } : policy;
+    this.#done = done;
+    this.#missingRows = rowCount;
+  }
+
+  /** For the write of the rows at these places. */
+  doneFor(places: readonly number[]): ReplicateDone {
+    return (failure, objects) => {
+      this.#outcome.add(failure);
+      for (const [at, object] of objects.entries()) this.#objects[places[at]] = object;
+      this.#missingRows -= places.length;
+      if (this.#missingRows === 0) this.#done(this.#outcome.failure, this.#objects);
+    };
+  }
+}
+
+function bytesOf({ address, written, made }: RowPut): number {
+  let bytes = address.key.length + (made?.length ?? 0);
+  for (const { value } of written) bytes += value.length;
+  return bytes;
+}
+
+/** Rows that are one write. */
+class Group {
+  readonly rows: RowPut[] = [];
+  /** Where its rows stand among all. */
+  readonly places: number[] = [];
+  #bytes = 0;
+
+  constructor(
+    readonly keyspace: KeyspaceRow,
+    readonly placement: Placement,
+  ) {}
+
+  add(row: RowPut, place: number, bytes: number): void {
+    this.rows.push(row);
+    this.places.push(place);
+    this.#bytes += bytes;
+  }
+
+  /** Whether a row with this many bytes may be added. */
+  takes({ w, sloppy, durability }: KeyspaceRow, { group }: Placement, bytes: number): boolean {
+    const { keyspace, placement } = this;
+    if (group !== placement.group || this.rows.length >= GROUP_ROWS_MAX) return false;
+    if (this.#bytes + bytes > GROUP_BYTES_MAX) return false;
+    return w === keyspace.w && sloppy === keyspace.sloppy && durability === keyspace.durability;
+  }
+
+  get isOneStep(): boolean {
+    return this.placement.isPrimary && this.rows.length > 1;
+  }
+
+  /** As `QuorumWrite.start`. */
+  start(node: WriteDependencies, policy: Policy, done: ReplicateDone): boolean {
+    return new QuorumWrite(node, this.rows, this.keyspace, this.placement, policy, done).start();
+  }
+}
+
+/** Finds the groups. Rows of one address are written apart, one after the other. */
+function groupsOf(node: WriteDependencies, rows: readonly RowPut[]): Group[] {
+  const groups: Group[] = [];
+  const isApart = hasTwice(rows);
+  let group: Group | undefined;
+  for (let place = 0; place < rows.length; place++) {
+    const row = rows[place];
+    const keyspace = node.keyspaces.ofRow(row.address);
+    const placement = node.routes.placement(row.address.partition, keyspace.n);
+    const bytes = bytesOf(row);
+    // Mostly that of the row before.
+    if (isApart) group = undefined;
+    else if (group?.takes(keyspace, placement, bytes) !== true) {
+      group = groups.find((each) => each.takes(keyspace, placement, bytes));
+    }
+    if (group === undefined) {
+      group = new Group(keyspace, placement);
+      groups.push(group);
+    }
+    group.add(row, place, bytes);
+  }
+  return groups;
+}
+
+/** Up to so many rows are compared with each other, which is faster than a set. */
+const COMPARED_ROWS_MAX = 16;
+
+function hasTwice(rows: readonly RowPut[]): boolean {
+  if (rows.length > COMPARED_ROWS_MAX) {
+    // Names have to be made, and most rows differ in their keys.
+    if (new Set(rows.map(({ address }) => address.key)).size === rows.length) return false;
+    return new Set(rows.map(({ address }) => address.name)).size < rows.length;
+  }
+  for (let at = 1; at < rows.length; at++) {
+    const { address } = rows[at];
+    for (let before = 0; before < at; before++) if (isSame(rows[before].address, address)) return true;
+  }
+  return false;
+}
+
+function isSame(one: Address, other: Address): boolean {
+  return one.partition === other.partition && one.db === other.db && one.key === other.key;
+}

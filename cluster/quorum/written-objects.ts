@@ -1,0 +1,154 @@
+/** HOT PATH. The objects of one write: how they come of its rows, and how a replica is given them. Who gets them is up to `quorum-write.ts`. */
+
+import type { Failure } from '../failure.js';
+import { type Durability, STORED, type StoreAnswer, type WriteWaiter } from '../replica/replica.js';
+import { mergeTogether } from '../replica/when-known.js';
+import type { NodeId } from '../ring/ring.js';
+import { SPARE_BYTES_MIN, type SpareBlock, spareMemory } from '../spare-memory.js';
+import type { ObjectBytes } from '../version/codec.js';
+import { highestCounter, replacingBytes } from '../version/encoded.js';
+import type { RowGroup } from '../version/row-group.js';
+import { UNCOPIED_BYTES_MIN } from '../wire/limits.js';
+import type { Peer, ReplyHandler } from '../wire/peer.js';
+import type { WriteDependencies } from './dependencies.js';
+import { TOO_MANY_ACTORS } from './put-refusals.js';
+import type { Policy, RowPut } from './row-put.js';
+import { counterDatedBack, highestSeen, joinHeld, joinMade, siblingsRefusal, successorOf } from './successor.js';
+
+export const NOT_IN_MEMORY = 0;
+/** The only row was final, and its database has been flushed since. */
+export const FLUSHED = 1;
+
+/** Why there is nothing to write. */
+type Obstacle = typeof NOT_IN_MEMORY | typeof FLUSHED | Failure;
+
+export class WrittenObjects {
+  /** In the order of the rows. */
+  readonly all: Buffer[];
+  /** Bytes of all written values. */
+  readonly valueBytes: number;
+  readonly #node: WriteDependencies;
+  readonly #rows: readonly RowPut[];
+  readonly #policy: Policy;
+  /** Undefined for one row. */
+  #group: RowGroup | undefined;
+  /** The memory of the only object, if it will be used again after the write. */
+  #memory: SpareBlock | undefined;
+
+  constructor(node: WriteDependencies, rows: readonly RowPut[], policy: Policy) {
+    this.all = new Array(rows.length);
+    this.#node = node;
+    this.#rows = rows;
+    this.#policy = policy;
+    let bytes = 0;
+    for (const { written, made } of rows) {
+      if (made !== undefined) bytes += made.length;
+      for (const { value } of written) bytes += value.length;
+    }
+    this.valueBytes = bytes;
+  }
+
+  /** Makes all objects, or says why not. `unknown`: what a key that is not in memory counts as. */
+  make(unknown: null | undefined, isPrimary: boolean): Obstacle | undefined {
+    const { replica, identity, hybridClock } = this.#node;
+    const rows = this.#rows;
+    for (let at = 0; at < rows.length; at++) {
+      const row = rows[at];
+      if (row.made !== undefined && this.#policy.merges === true) {
+        hybridClock.observe(highestCounter(row.made));
+        this.all[at] = row.made;
+        continue;
+      }
+      let local = replica.peek(row.address);
+      if (local === undefined) local = unknown;
+      if (local === undefined) return NOT_IN_MEMORY;
+      const obstacle = this.#makeOne(at, row, local, isPrimary);
+      if (obstacle !== undefined) return obstacle;
+    }
+    identity.noteCounter(hybridClock.last);
+    return undefined;
+  }
+
+  /** Gives the objects to the own replica, in the turn that made them. Undefined: a key has left memory, and nothing was written. */
+  writeHere(durability: Durability, waiter: WriteWaiter): StoreAnswer | undefined {
+    const { replica } = this.#node;
+    const rows = this.#rows;
+    // What another node has written already is no write of this one.
+    const merges = this.#policy.heldBy !== undefined || this.#policy.merges === true;
+    if (rows.length === 1) {
+      const { address } = rows[0];
+      if (merges) return replica.merge(address, this.all[0], durability, waiter);
+      return replica.store(address, this.all[0], durability, waiter);
+    }
+    // Those of a transaction are made already.
+    const isWhole = !merges && this.#policy.loose === undefined && rows.some(({ made }) => made !== undefined);
+    this.#group = { addresses: rows.map(({ address }) => address), objects: this.all, isWhole };
+    replica.ahead.again();
+    if (this.#policy.merges === true) return mergeTogether(replica, this.#group, durability, waiter);
+    return replica.writeTogether(this.#group, merges, durability, waiter);
+  }
+
+  /** Sends the objects to a peer, for itself. */
+  send(peer: Peer, handler: ReplyHandler, safety: number, compares: boolean): void {
+    const object = this.all[0];
+    const { address } = this.#rows[0];
+    if (this.#group !== undefined) peer.putTogether(handler, undefined, this.#group, safety);
+    else if (object.length >= UNCOPIED_BYTES_MIN) peer.putUncopied(handler, address, safety, object);
+    else peer.put(handler, address, safety, object, object.length, compares);
+  }
+
+  /** Sends the objects to a peer that stands in for `primary`. */
+  sendInstead(peer: Peer, handler: ReplyHandler, safety: number, primary: NodeId): void {
+    const object = this.all[0];
+    if (this.#group !== undefined) peer.putTogether(handler, primary, this.#group, safety);
+    else peer.putHinted(handler, primary, this.#rows[0].address, safety, object, object.length);
+  }
+
+  /** Keeps hints for a node for which this one stands in. Returns how many answers `waiter` will get. */
+  keepHints(target: NodeId, durability: Durability, waiter: WriteWaiter): number {
+    const { hints } = this.#node;
+    return this.#rows.filter(({ address }) => hints.keep(target, address, durability, waiter) !== STORED).length;
+  }
+
+  /** A link may still have to send an object when the write is over. So its memory is not used again. */
+  mayBeInFlight(): void {
+    this.#memory = undefined;
+  }
+
+  /** Nobody reads or is sent the objects any more. */
+  release(): void {
+    if (this.#memory === undefined) return;
+    spareMemory.give(this.#memory);
+    this.#memory = undefined;
+  }
+
+  #makeOne(at: number, row: RowPut, local: ObjectBytes | null, isPrimary: boolean): Obstacle | undefined {
+    const node = this.#node;
+    const { replica, hybridClock } = node;
+    const { address, context, written, made, base, datedBackUs } = row;
+    if (made !== undefined && this.#policy.heldBy !== undefined) {
+      hybridClock.observe(highestCounter(made));
+      this.all[at] = made;
+      return undefined;
+    }
+    if (context !== undefined) hybridClock.observe(highestSeen(context));
+    const current = base ? joinHeld(local, replica.survivorsOf(address.db, base) ?? null) : local;
+    if (current !== null) hybridClock.observe(highestCounter(current));
+    if (made !== undefined) {
+      const joined = joinMade(node, address, current, made);
+      // No replica takes a row of a group that was flushed since.
+      this.all[at] = joined ?? made;
+      return joined === undefined && this.#rows.length === 1 ? FLUSHED : undefined;
+    }
+    const actor = replica.mintingActor(local);
+    if (this.valueBytes >= SPARE_BYTES_MIN && this.#rows.length === 1 && this.#policy.reusesMemory === true) {
+      this.#memory = spareMemory.take(replacingBytes(current ?? undefined, actor, written[0]));
+    }
+    // What a fallback has made is handed over by its age.
+    const counter = isPrimary ? datedBackUs && counterDatedBack(node, address, current, datedBackUs) : undefined;
+    const object = successorOf(node, current, context, written, actor, this.#memory, counter);
+    if (object === undefined) return TOO_MANY_ACTORS;
+    this.all[at] = object;
+    return siblingsRefusal(object, current, node.objectBytesMax);
+  }
+}
