@@ -1,60 +1,19 @@
 /** Folders that earlier versions wrote are opened whole. What is in them: `released/README.md`. */
-import { execFileSync } from 'node:child_process';
-import { renameSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import test, { type ExecutionContext } from 'ava';
+import test from 'ava';
 import { Redis } from 'ioredis';
 import { ask } from '../../scripts/processes/ask.js';
-import { localNodes, type NodePorts, startAll } from '../../scripts/processes/local-nodes.js';
-import type { NodeProcess } from '../../scripts/processes/node-process.js';
-import { removeFolder } from '../../scripts/processes/remove-folder.js';
 import { waitUntil } from '../../scripts/processes/wait.js';
 import { logLines } from './log-lines.js';
-import { PATIENT, portPairs, READY_MS, temporaryFolder } from './processes.js';
+import { portPairs, READY_MS } from './processes.js';
+import { startReleased as start, threeNodes } from './released-cluster.js';
 
-const RELEASED = new URL('../../../test/integration/released/', import.meta.url);
-/** What a commit has left, and where: a cluster knows its nodes by their ports. */
-const FIRST = { archive: 'format-7.tgz', secret: 'release-fixture-secret-89bfc78', places: places(8560) };
+const FIRST = { archive: 'format-7.tgz', secret: 'release-fixture-secret-89bfc78', nodes: threeNodes(8560) };
 const WITH_COLLECTIONS = {
   archive: 'format-7-collections.tgz',
   secret: 'release-fixture-secret-99bf5fdb',
-  places: places(8580),
+  nodes: threeNodes(8580),
 };
 const SIBLINGS = ['--keyspace', 'cart: reconcile=siblings'];
-
-type Place = readonly [folder: string, ports: NodePorts];
-
-function places(base: number): readonly Place[] {
-  return [1, 2, 3].map((n) => [`n${n}`, { port: base + n, peerPort: base + 10 + n }] as const);
-}
-
-/** Unpacks an archive and starts a node on each of its folders. */
-async function start(
-  t: ExecutionContext,
-  { archive, secret = FIRST.secret, places }: { archive: string; secret?: string; places: readonly Place[] },
-  args: readonly string[] = [],
-): Promise<readonly NodeProcess[]> {
-  const folder = temporaryFolder();
-  execFileSync('tar', ['xzf', fileURLToPath(new URL(archive, RELEASED)), '-C', folder]);
-  writeFileSync(join(folder, 'cluster-secret'), secret);
-  for (const [name, { port }] of places) renameSync(join(folder, name), join(folder, `${port}`));
-  const ports = places.map(([, own]) => own);
-  const nodes = localNodes(folder, ports, [...PATIENT, ...args]);
-  t.teardown(async () => {
-    await Promise.all(nodes.map((node) => node.kill()));
-    removeFolder(folder);
-  });
-  await startAll(nodes, READY_MS);
-  for (const node of nodes)
-    await waitUntil('it serves all', READY_MS, async () => (await servesAll(node)) || 'not yet');
-  return nodes;
-}
-
-/** These folders are old: nodes that were away for so long first ask each other what was deleted meanwhile. */
-async function servesAll({ start: { port } }: NodeProcess): Promise<boolean> {
-  return /^partitions_unsettled:0\r?$/m.test(String(await ask(port, 'INFO', 'healing')));
-}
 
 test.serial('a cluster of disk format 7 has all that it held, through every node', async (t) => {
   const nodes = await start(t, FIRST, SIBLINGS);
@@ -149,7 +108,7 @@ test('a node of disk format 7 has what RocksDB had in compressed tables', async 
   const [ports] = await portPairs(1);
   t.truthy(ports);
   if (ports === undefined) return;
-  const [node] = await start(t, { archive: 'format-7-tables.tgz', places: [['alone', ports]] });
+  const [node] = await start(t, { archive: 'format-7-tables.tgz', secret: FIRST.secret, nodes: [['alone', ports]] });
   const port = node?.port ?? 0;
   t.is(await ask(port, 'DBSIZE'), 400);
   const words = '-the-same-words-again-and-again'.repeat(2);
