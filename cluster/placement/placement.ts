@@ -10,7 +10,7 @@
  *   ------------------------------------------------------------------------------------------------
  *   primaries                 B  C  D               the first N holders: they are read, and W of them acknowledge
  *   receivers                 A                     wanted, and no holder yet: it is sent every put
- *   fallbacks                 E                     stand in for those that can't be reached
+ *   fallbacks                 E                     replace unreachable primaries
  *
  *   A holds it too:  primaries A B C, retiring D, fallbacks E
  * ```
@@ -91,7 +91,7 @@ export function placesOf(list: readonly NodeId[], members: number, n: number, ho
   const count = Math.min(n, members);
   const wanted = list.slice(0, count);
   const holders = list.filter(holds);
-  // If all copies are lost, the nodes that should hold the partition begin anew.
+  // If all copies are lost, the nodes that should hold the partition start empty.
   const primaries = holders.length === 0 ? wanted : holders.slice(0, count);
   const receivers = wanted.filter((id) => !primaries.includes(id));
   const retiring = holders.slice(count);

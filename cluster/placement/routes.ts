@@ -12,7 +12,7 @@ interface Own {
 }
 
 /**
- * HOT PATH (`placement`). The placement of each partition, with the connections to its nodes. Computed anew after each
+ * HOT PATH (`placement`). The placement of each partition, with the connections to its nodes. Recomputed after each
  * change of the membership.
  */
 export class Routes {

@@ -3,7 +3,7 @@ import { countReachable, type Target } from '../placement/target.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Peer } from '../wire/peer.js';
 
-/** Assigns fallbacks to the primaries that they stand in for, in one put (Dynamo §4.6). Each fallback is asked once. */
+/** Assigns fallbacks to the primaries that they replace in one put (Dynamo §4.6). Each fallback is used once. */
 export class Fallbacks {
   readonly #targets: readonly Target[];
   readonly #meantFor = new Map<NodeId, NodeId>();
@@ -14,7 +14,7 @@ export class Fallbacks {
     this.#next = written;
   }
 
-  /** The next reachable fallback, which then stands in for `primary`. Undefined: none is left. */
+  /** The next reachable fallback, which then replaces `primary`. Undefined: none is left. */
   take(primary: NodeId): Peer | undefined {
     while (this.#next < this.#targets.length) {
       const peer = this.#targets[this.#next++]?.peer;
@@ -30,14 +30,14 @@ export class Fallbacks {
     return this.#meantFor.get(id) ?? id;
   }
 
-  /** Whether this fallback stands in for a primary. */
+  /** Whether this fallback replaces a primary. */
   has(id: NodeId): boolean {
     return this.#meantFor.has(id);
   }
 }
 
 /**
- * The primary that this node keeps an object for, if it is not a primary itself: the first one that can't be reached.
+ * The primary that this node keeps an object for, if it is not a primary itself: the first one that is unreachable.
  */
 export function primaryCoveredLocally(targets: readonly Target[], n: number): NodeId | undefined {
   let first: NodeId | undefined;
@@ -50,9 +50,8 @@ export function primaryCoveredLocally(targets: readonly Target[], n: number): No
 }
 
 /**
- * Whether this node's own copy counts towards R. It does if the node is a primary; if it is a retiring holder, which is
- * sent every put; or if it stands in for a primary that can't be reached. Otherwise it was asked by mistake, and its
- * copy lacks recent writes.
+ * Whether the local replica counts towards R. It does if this node is a primary, a retiring holder (which receives every put), or a
+ * fallback for an unreachable primary. Otherwise the request was misrouted, and the replica lacks recent writes.
  */
 export function localReplicaCounts(placement: Placement): boolean {
   const { isPrimary, isOwn, n, ownPlace, targets } = placement;

@@ -1,9 +1,8 @@
 /**
- * HOT PATH. Gets of several keys that one client asks for at once. Each other replica is asked once for all keys that it shall
- * read: a question with their fingerprints (`same-versions.ts`). Where it holds the same version, two replicas have been read.
+ * HOT PATH. Reads several keys for one client request. Each other replica gets one request with the fingerprints of all keys that it is to
+ * check (`same-versions.ts`). If it has the same version of a key, two replicas have been read.
  *
- * Whatever is not that simple is read by a `GetOperation` of its own: a key of which the other replica holds something else, and all
- * of them if it fails or is late.
+ * Every other case falls back to a `GetOperation` per key: one whose version differs, and all of them if the replica fails or is late.
  */
 
 import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
@@ -18,10 +17,10 @@ import type { Hedgeable } from './hedge.js';
 import { anyPrimary } from './replica-choice.js';
 import { encodeSameQuestion, type HeldVersion, isSame } from './same-versions.js';
 
-/** A replica is asked for so many keys at once. Their question is far shorter than a frame. */
+/** Maximum keys per request, which keeps it far shorter than a frame. */
 const KEYS_MAX = 512;
 
-interface Getting<T> extends HeldVersion {
+interface PendingGet<T> extends HeldVersion {
   readonly object: ObjectBytes | null;
   readonly keyspace: KeyspaceRow;
   readonly state: T;
@@ -31,7 +30,7 @@ interface Getting<T> extends HeldVersion {
 export class GetsTogether<T> {
   readonly #node: ReadDependencies;
   readonly #done: ReadDone<T>;
-  readonly #questions: Question<T>[] = [];
+  readonly #checks: VersionCheck<T>[] = [];
   readonly #nowUs: number;
 
   constructor(node: ReadDependencies, done: ReadDone<T>) {
@@ -47,34 +46,34 @@ export class GetsTogether<T> {
     if (!replica.serves(address.partition)) return false;
     const object = replica.peek(address);
     if (object === undefined) return false;
-    const question = this.#questionFor(placement);
-    if (question === undefined) return false;
+    const check = this.#checkFor(placement);
+    if (check === undefined) return false;
     const fingerprint = object === null ? 0 : replica.fingerprint(address, object);
-    question.gets.push({ address, fingerprint, object, keyspace, state });
+    check.gets.push({ address, fingerprint, object, keyspace, state });
     return true;
   }
 
   start(): void {
-    for (const question of this.#questions) question.ask();
+    for (const check of this.#checks) check.ask();
   }
 
-  /** A question to one of the other primaries: one that is asked already, or that which will probably answer first. */
-  #questionFor(placement: Placement): Question<T> | undefined {
+  /** The request to another primary: one that has a request already, or else the one expected to respond first. */
+  #checkFor(placement: Placement): VersionCheck<T> | undefined {
     const { targets, n } = placement;
-    for (const question of this.#questions) {
-      if (question.gets.length >= KEYS_MAX) continue;
-      for (let place = 0; place < n; place++) if (targets[place].peer === question.peer) return question;
+    for (const check of this.#checks) {
+      if (check.gets.length >= KEYS_MAX) continue;
+      for (let place = 0; place < n; place++) if (targets[place].peer === check.peer) return check;
     }
     const peer = targets[anyPrimary(placement, this.#nowUs)]?.peer;
     if (peer === undefined) return undefined;
-    const question = new Question(this.#node, peer, this.#done, this.#nowUs);
-    this.#questions.push(question);
-    return question;
+    const check = new VersionCheck(this.#node, peer, this.#done, this.#nowUs);
+    this.#checks.push(check);
+    return check;
   }
 }
 
-class Question<T> implements ReplyHandler, Hedgeable {
-  readonly gets: Getting<T>[] = [];
+class VersionCheck<T> implements ReplyHandler, Hedgeable {
+  readonly gets: PendingGet<T>[] = [];
   readonly #node: ReadDependencies;
   readonly #done: ReadDone<T>;
   readonly #startedUs: number;
@@ -107,7 +106,7 @@ class Question<T> implements ReplyHandler, Hedgeable {
         this.#readAlone(get);
         continue;
       }
-      // It may have been flushed since it was asked for.
+      // It may have been flushed since the request was sent.
       const object = get.object === null ? undefined : replica.survivorsOf(get.address.db, get.object);
       counters.coordinated_gets++;
       counters.sawVersions(object === undefined ? 0 : siblingCount(object));
@@ -125,11 +124,11 @@ class Question<T> implements ReplyHandler, Hedgeable {
   }
 
   putReplied(): void {
-    throw new Error('a question was answered as a put');
+    throw new Error('a version check was answered as a put');
   }
 
   getReplied(): void {
-    throw new Error('a question was answered as a get');
+    throw new Error('a version check was answered as a get');
   }
 
   #readAll(): void {
@@ -138,7 +137,7 @@ class Question<T> implements ReplyHandler, Hedgeable {
     for (const get of this.gets) this.#readAlone(get);
   }
 
-  #readAlone({ address, state, keyspace }: Getting<T>): void {
+  #readAlone({ address, state, keyspace }: PendingGet<T>): void {
     new GetOperation(this.#node, address, state, this.#done, keyspace).start();
   }
 }

@@ -1,8 +1,7 @@
 /**
- * HOT PATH. One get (Dynamo §4.5). Reads the own replica and R - 1 others, returns the join of what they hold, and
- * repairs those that hold something else, behind the reply. The others get the fingerprint of the own version, and send
- * no value if they have the same. For each replica that fails or is late, one more is asked. Other nodes stand in for
- * primaries that can't be reached (Dynamo §4.6, sloppy quorum).
+ * HOT PATH. One get (Dynamo §4.5). Reads the local replica and R - 1 others, returns the merge of their objects, and repairs replicas that
+ * differ after the reply. Requests carry the fingerprint of the local version, and a replica that has the same version sends no value.
+ * One more replica is read for each that fails or is late. Fallbacks replace unreachable primaries (Dynamo §4.6, sloppy quorum).
  */
 
 import type { Failure } from '../failure.js';
@@ -27,12 +26,13 @@ import type { Hedgeable } from './hedge.js';
 import { refusesTime } from './impossible-time.js';
 import { nextPrimary, primaryToTry } from './replica-choice.js';
 import { mayBeReaped } from './stray-object.js';
+import { QUORUM_FAILED, QUORUM_MET, Tally } from './tally.js';
 
 /** The result of a get. `object` is undefined if no replica holds the key. Bytes may follow it. */
 export type ReadDone<T> = (state: T, failure: Failure | undefined, object: ObjectBytes | undefined) => void;
 
 /**
- * The result of a get if the own replica is enough and has the key in memory (null: it holds nothing of it). Undefined:
+ * The result of a get if the local replica is enough and has the key in memory (null: it holds nothing of it). Undefined:
  * a `GetOperation` is needed. This takes less than a microsecond, and is recorded as such.
  */
 export function readAlone(node: ReadDependencies, address: Address): ObjectBytes | null | undefined {
@@ -55,21 +55,19 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
   readonly #startedUs: number;
   readonly #placement: Placement;
   readonly #r: number;
+  readonly #tally: Tally;
   #best: ObjectBytes | null = null;
   #fingerprint = 0;
-  /** Bit i of each: the primary at index i was asked; has answered or failed; holds the same as this node. */
+  /** Bit i of each: the primary at index i was sent a request; has responded or failed; has the local version. */
   #askedMask = 0;
   #endedMask = 0;
   #sameMask = 0;
-  /** Fallbacks with a lower index were asked, or can't be asked. */
+  /** Fallbacks with a lower index were sent a request, or are unreachable. */
   #nextFallback: number;
   /** By index: a primary's version if it differed from ours. Most gets never need it. */
   #different: (ObjectBytes | null | undefined)[] | undefined;
-  #outstanding = 0;
-  /** Whether the own replica's answer counts. It does from the start, unless the replica could not be read. */
-  #answered = 1;
   #localFailure: Failure | undefined;
-  /** What the own replica holds of the result, as far as this get knows. */
+  /** What the local replica holds of the result, as far as this get knows. */
   #held: ObjectBytes | null = null;
   #asking = false;
   #finished = false;
@@ -87,6 +85,7 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
     this.#keyspace = keyspace;
     this.#placement = placement;
     this.#r = Math.min(keyspace.r, placement.n);
+    this.#tally = new Tally(keyspace.sloppy);
     this.#nextFallback = placement.n;
     this.#state = state;
     this.#done = done;
@@ -97,7 +96,7 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
     this.#node.counters.coordinated_gets++;
     const { replica } = this.#node;
     const object = replica.peek(this.#address);
-    // A copy that does not count is not waited for.
+    // The get does not wait to load a local replica that would not count.
     if (object === undefined && replica.serves(this.#address.partition)) replica.load(this.#address, this);
     else this.#readOthers(object ?? null, this.#startedUs);
   }
@@ -108,18 +107,15 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
       this.#finish(failure);
       return;
     }
-    if (failure !== undefined) {
-      this.#localFailure = failure;
-      this.#answered = 0;
-    }
+    this.#localFailure = failure;
     const local = replica.peek(this.#address) ?? object ?? null;
     this.#readOthers(local, world.clock.monotonicUs());
   }
 
   late(peer: Peer): void {
     if (this.#finished || this.#hasEnded(peer)) return;
-    // Fallbacks are asked only in place of primaries: N nodes in all.
-    if (this.#answered + this.#outstanding >= this.#placement.n) return;
+    // Fallbacks only replace primaries: N nodes in all.
+    if (this.#tally.attainable >= this.#placement.n) return;
     this.#asking = true;
     if (this.#askNext(this.#node.world.clock.monotonicUs())) this.#node.counters.hedged_reads++;
     this.#asking = false;
@@ -133,8 +129,7 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
     }
     const place = this.#placeOf(peer);
     this.#endedMask |= bitOf(place);
-    this.#outstanding--;
-    this.#answered++;
+    this.#tally.count();
     if (place >= this.#placement.n) this.#takeFallback(object);
     else if (same) this.#sameMask |= 1 << place;
     else this.#takeDifferent(place, object);
@@ -143,8 +138,8 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
 
   failed(peer: Peer): void {
     this.#endedMask |= bitOf(this.#placeOf(peer));
-    this.#outstanding--;
-    // Called from within the loop that asks, which goes on itself.
+    this.#tally.discard();
+    // A request can fail within the loop that sends them, which then continues by itself.
     if (this.#asking) return;
     if (!this.#finished) this.#askUntilEnough(this.#node.world.clock.monotonicUs());
     this.#advance();
@@ -159,11 +154,13 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
   }
 
   #readOthers(local: ObjectBytes | null, nowUs: number): void {
-    // After starting over, the own copy lacks what this node has acknowledged before.
-    if (!this.#node.replica.serves(this.#address.partition) || !localReplicaCounts(this.#placement)) this.#answered = 0;
+    if (this.#isLocalReadable() && localReplicaCounts(this.#placement)) {
+      this.#tally.expect(1);
+      this.#tally.count();
+    }
     this.#best = local;
     this.#held = local;
-    if (this.#answered < this.#r) {
+    if (this.#tally.successes < this.#r) {
       this.#fingerprint = local === null ? 0 : this.#node.replica.fingerprint(this.#address, local);
       this.#askUntilEnough(nowUs);
       this.#tryAgain(nowUs);
@@ -171,17 +168,21 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
     this.#advance();
   }
 
-  /** How many have to answer where those who have may have missed something while they were away. */
+  /** A replica that has lost its data lacks writes that it has acknowledged, and serves no reads until it has received them. */
+  #isLocalReadable(): boolean {
+    return this.#localFailure === undefined && this.#node.replica.serves(this.#address.partition);
+  }
+
+  /** How many responses are needed if no primary that has responded is caught up. Otherwise 0. */
   #readersNeeded(): number {
     const { leads } = this.#node;
     const { r, sloppy, w, n: nodes } = this.#keyspace;
     const { isPrimary, n, ownPlace, targets } = this.#placement;
-    // Where nobody stands in, any R of the N have an answer of W.
+    // Without fallbacks, any R replicas include one of the W. With R + W <= N, stale reads are allowed.
     if (!sloppy || r + w <= nodes || (isPrimary && leads.areAllWhole)) return 0;
-    const isOwnCounted = this.#localFailure === undefined && this.#node.replica.serves(this.#address.partition);
     const primaries = targets.filter((_target, place) => {
       if (place >= n) return false;
-      if (place === ownPlace) return isOwnCounted;
+      if (place === ownPlace) return this.#isLocalReadable();
       return (this.#sameMask & bitOf(place)) !== 0 || this.#different?.[place] !== undefined;
     });
     return leads.readersOf(primaries, Math.min(w, n));
@@ -197,11 +198,11 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
   #askUntilEnough(nowUs: number): void {
     this.#asking = true;
     let asked = true;
-    while (asked && this.#answered + this.#outstanding < this.#r) asked = this.#askNext(nowUs);
+    while (asked && this.#tally.attainable < this.#r) asked = this.#askNext(nowUs);
     this.#asking = false;
   }
 
-  /** Asks one more reachable replica, the one that will probably answer first. Returns whether there was one. */
+  /** Reads one more reachable replica, the one expected to respond first. Returns whether there was one. */
   #askNext(nowUs: number): boolean {
     let place = nextPrimary(this.#placement, this.#askedMask, nowUs);
     if (place < 0) place = this.#nextFallbackToAsk();
@@ -214,11 +215,11 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
 
   #ask(place: number, peer: Peer): void {
     this.#askedMask |= bitOf(place);
-    this.#outstanding++;
+    this.#tally.expect(1);
     peer.get(this, this.#address, this.#fingerprint);
   }
 
-  /** From time to time a get also asks a replica that is usually passed over, without waiting for it. */
+  /** Occasionally a get also probes a replica that is usually skipped as slow, without waiting for it. */
   #tryAgain(nowUs: number): void {
     const place = primaryToTry(this.#placement, this.#askedMask, nowUs);
     const peer = this.#placement.targets[place]?.peer;
@@ -264,21 +265,22 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
   }
 
   #advance(): void {
-    const r = this.#r;
-    if (!this.#finished) {
-      if (this.#answered >= r) {
-        const needed = this.#readersNeeded();
-        if (this.#answered >= needed) this.#finish(undefined);
-        else if (this.#outstanding === 0 && !this.#asksOneMore()) {
-          this.#finish({ code: 'ReadQuorumNotMet', answered: this.#answered, needed });
-        }
-      }
-      // All reachable nodes were asked.
-      else if (this.#answered + this.#outstanding < r) {
-        this.#finish(this.#localFailure ?? { code: 'ReadQuorumNotMet', answered: this.#answered, needed: r });
-      }
+    if (!this.#finished) this.#decide();
+    if (this.#tally.outstanding === 0 && this.#different !== undefined) this.#repair(this.#different);
+  }
+
+  #decide(): void {
+    const tally = this.#tally;
+    const verdict = tally.verdict(this.#r);
+    if (verdict === QUORUM_FAILED) {
+      this.#finish(this.#localFailure ?? { code: 'ReadQuorumNotMet', answered: tally.successes, needed: this.#r });
     }
-    if (this.#outstanding === 0 && this.#different !== undefined) this.#repair(this.#different);
+    if (verdict !== QUORUM_MET) return;
+    const needed = this.#readersNeeded();
+    if (tally.verdict(needed) === QUORUM_MET) this.#finish(undefined);
+    else if (tally.outstanding === 0 && !this.#asksOneMore()) {
+      this.#finish({ code: 'ReadQuorumNotMet', answered: tally.successes, needed });
+    }
   }
 
   #finish(failure: Failure | undefined): void {
@@ -295,7 +297,7 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
     this.#done(this.#state, failure, failure === undefined ? (this.#best ?? undefined) : undefined);
   }
 
-  /** Merges the result into the own replica, if that lacks any of it. */
+  /** Merges the result into the local replica, if that lacks any of it. */
   #holdBest(): void {
     const { counters, replica } = this.#node;
     const best = this.#best;
@@ -305,14 +307,14 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
     const object = best.subarray(0, objectLength(best));
     const { isPrimary, targets, n } = this.#placement;
     if (!isPrimary) {
-      // The replica keeps the object beyond this turn.
+      // The replica keeps the object beyond this tick.
       const primary = primaryCoveredLocally(targets, n);
       if (primary !== undefined) this.#node.hints.note(primary, this.#address);
     }
     replica.merge(this.#address, object, this.#repairDurability(), IGNORE_RESULT);
   }
 
-  /** Sends the join to every replica that answered with something else (Dynamo §5). */
+  /** Sends the join to every replica that returned something else (Dynamo §5). */
   #repair(different: readonly (ObjectBytes | null | undefined)[]): void {
     this.#different = undefined;
     this.#best = this.#unflushed(this.#best);
@@ -330,16 +332,16 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
     }
   }
 
-  /** Whether the node at that index has answered with something other than `best`. */
+  /** Whether the node at that index has returned something other than `best`. */
   #lacks(place: number, best: ObjectBytes, answered: ObjectBytes | null | undefined): boolean {
-    // The own copy may have changed since the others were asked. Its fingerprint stands for the old one.
+    // The local replica may have changed since the requests were sent. The fingerprint is that of its earlier version.
     if ((this.#sameMask & (1 << place)) !== 0) return versionFingerprint(best) !== this.#fingerprint;
     return answered === null || (answered !== undefined && !sameObject(answered, best));
   }
 
   /**
-   * Filters out what was flushed. It may have been read before this node heard of the flush, or from a node that has
-   * not heard of it yet. It must neither be shown nor sent back.
+   * Removes flushed siblings. They may have been read before this node learned of the flush, or from a node that does not know
+   * of it yet, and must neither be returned nor used for repair.
    */
   #unflushed(object: ObjectBytes | null): ObjectBytes | null {
     return object === null ? null : (this.#node.replica.survivorsOf(this.#address.db, object) ?? null);

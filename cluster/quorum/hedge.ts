@@ -1,40 +1,35 @@
 /**
- * HOT PATH (`add`). Tells operations when a replica is late: it has taken longer than for 99 of 100 recent answers. One
- * timer serves all operations, and runs only while something waits.
- *
- * ```
- *   tick             0     1     2     3     4     5          a wheel: tick t is kept in slot t mod SLOTS
- *   asked       a --------------------> a is late             one tick each TICK_MS; who is asked is told in the
- *   asked             b -------> b is late                    first tick after its own time, answered or not
- * ```
+ * HOT PATH (`add`). Notifies operations when a replica is late, which means slower than its recent p99. One timer wheel serves all
+ * operations, and runs only while one waits. Tick t is kept in slot t mod SLOTS. An operation is notified in the first tick after its
+ * deadline, whether or not the replica has responded.
  */
 import type { Clock } from '../ports/clock.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Peer } from '../wire/peer.js';
 
-/** An operation that may want to ask more replicas when one is late. */
+/** An operation that may read more replicas when one is late. */
 export interface Hedgeable {
-  /** Called once for each `add`, when the peer has had its time; also when it has answered, or the operation ended, meanwhile. */
+  /** Called once for each `add`, at the deadline, even if the peer has responded or the operation has ended. */
   late(peer: Peer): void;
 }
 
 const TICK_MS = 5;
 const TICK_US = TICK_MS * 1000;
-/** A timer may come so much too early. */
+/** How early a timer may fire. */
 const TIMER_EARLY_US = 1000;
-/** A power of two. What is due later than the wheel reaches is told when it has gone round once. */
+/** A power of two. A deadline beyond the wheel's range fires after one revolution. */
 const SLOTS = 128;
-/** Nobody is late earlier: a peer's collector of garbage or its disk may hold it up for so long. */
+/** The shortest deadline: garbage collection or a disk can delay any peer by this much. */
 export const LATE_MIN_US = 10_000;
-/** A peer is given no more than so many times the p99 of the fastest. */
+/** A deadline is at most this multiple of the fastest peer's p99. */
 const TIMES_FASTEST = 2;
-/** So often it is looked whose p99 is the least. */
+/** How often the fastest peer is determined. */
 const LIMIT_PERIOD_US = 100_000;
-/** A tick that comes so many times later than it should tells that this node stood still. */
-const STOOD_STILL_TICKS = 3;
+/** A gap of this many ticks means that this node itself has stalled. */
+const STALL_TICKS = 3;
 
 interface Slot {
-  /** An operation and who is late for it, in the same place. */
+  /** Parallel arrays: an operation and the peer that it waits for. */
   readonly operations: Hedgeable[];
   readonly peers: Peer[];
 }
@@ -50,12 +45,12 @@ export class HedgeQueue {
   #tick = 0;
   #originUs = 0;
   #lastTickUs = 0;
-  #stoodStill = false;
+  #hasStalled = false;
   #limitUs = LATE_MIN_US;
   #limitedUs = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
 
-  /** `peers`: all that may be asked. `requestTimeoutMs`: a replica is late after a quarter of it at the latest. */
+  /** `peers`: all that may be read. `requestTimeoutMs`: a replica is late after a quarter of it at the latest. */
   constructor(timers: Timers, clock: Clock, peers: () => Iterable<Peer>, requestTimeoutMs: number) {
     this.#timers = timers;
     this.#clock = clock;
@@ -64,9 +59,9 @@ export class HedgeQueue {
   }
 
   /**
-   * Notes that `operation` waits for `peer`, which it has asked at `nowUs` (monotonic).
+   * Notes that `operation` waits for `peer`, to which it sent a request at `nowUs` (monotonic).
    *
-   * @param graceUs that it gives the peer on top of its time, since more is asked of it than an answer from memory
+   * @param graceUs extends the deadline, for a request that takes more than a read from memory
    */
   add(operation: Hedgeable, peer: Peer, nowUs: number, graceUs = 0): void {
     if (this.#timer === undefined) this.#start(nowUs);
@@ -78,7 +73,7 @@ export class HedgeQueue {
     this.#waiting++;
   }
 
-  /** How long after it was asked at `nowUs` (monotonic) the peer is late. */
+  /** How long after a request sent at `nowUs` (monotonic) the peer is late. */
   patienceUs(peer: Peer, nowUs: number): number {
     this.#limit(nowUs);
     return this.#patienceUs(peer);
@@ -97,29 +92,29 @@ export class HedgeQueue {
     this.#tick = 0;
     this.#originUs = nowUs;
     this.#lastTickUs = nowUs;
-    this.#timer = this.#timers.every(TICK_MS, () => this.#turn());
+    this.#timer = this.#timers.every(TICK_MS, () => this.#advance());
     this.#limit(nowUs);
   }
 
-  #turn(): void {
+  #advance(): void {
     const nowUs = this.#clock.monotonicUs();
-    const late = nowUs - this.#lastTickUs > TICK_US * STOOD_STILL_TICKS;
+    const late = nowUs - this.#lastTickUs > TICK_US * STALL_TICKS;
     this.#lastTickUs = nowUs;
-    // This node itself was held up: what the peers have answered meanwhile is still to be read.
-    this.#stoodStill = late && !this.#stoodStill;
-    if (this.#stoodStill) return;
+    // After a stall, responses that have arrived meanwhile are read before any peer counts as late.
+    this.#hasStalled = late && !this.#hasStalled;
+    if (this.#hasStalled) return;
     this.#limit(nowUs);
     const now = Math.floor((nowUs - this.#originUs + TIMER_EARLY_US) / TICK_US);
-    while (this.#tick < now && this.#waiting > 0) this.#tell(++this.#tick);
+    while (this.#tick < now && this.#waiting > 0) this.#notify(++this.#tick);
     if (this.#waiting === 0) this.stop();
   }
 
-  #tell(tick: number): void {
+  #notify(tick: number): void {
     const slot = this.#slots[tick & (SLOTS - 1)];
     if (slot === undefined) return;
     const { operations, peers } = slot;
     this.#waiting -= operations.length;
-    // Those who are told may add others, but not to this slot.
+    // A notified operation may add others, but not to this slot.
     for (let i = 0; i < operations.length; i++) {
       const peer = peers[i];
       if (peer !== undefined) operations[i]?.late(peer);
@@ -128,7 +123,7 @@ export class HedgeQueue {
     peers.length = 0;
   }
 
-  /** A peer that is slow again and again is not given the more time for it. */
+  /** Caps deadlines, so that a peer that is always slow does not earn a longer one. */
   #limit(nowUs: number): void {
     if (nowUs - this.#limitedUs < LIMIT_PERIOD_US) return;
     this.#limitedUs = nowUs;

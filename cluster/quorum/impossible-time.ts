@@ -1,4 +1,4 @@
-/** Counters that no clock can have given out. */
+/** Counters that no clock can have issued. */
 
 import { COUNTER_MAX } from '../version/hybrid-clock.js';
 import type { ReadDependencies } from './dependencies.js';
@@ -6,8 +6,8 @@ import type { ReadDependencies } from './dependencies.js';
 const LOG_PERIOD_US = 10_000_000;
 
 /**
- * HOT PATH. Whether `counter` is to be refused: it leaves too little room to count on, and what it came with must neither be kept nor
- * answered. Refusals are counted, and logged now and then. `source`: who sent it.
+ * HOT PATH. Whether to reject `counter` because it is too close to overflowing. Its object must be neither stored nor returned.
+ * Rejections are counted, and logged at a limited rate. `source`: the sender.
  */
 export function refusesTime(
   node: Pick<ReadDependencies, 'counters' | 'world'>,

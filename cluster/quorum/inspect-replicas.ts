@@ -1,4 +1,4 @@
-/** Reads the copy of each node of a key, for operators who want to see differences. It repairs nothing. */
+/** Reads a key at every node of its preference list, for operators who want to see differences. It repairs nothing. */
 import { type CallFault, getFrom } from '../background/peer-calls.js';
 import { type Role, roleAt } from '../placement/placement.js';
 import type { Target } from '../placement/target.js';
@@ -11,12 +11,12 @@ import { join, type VersionedObject } from '../version/object.js';
 import type { PlacementDependencies } from './dependencies.js';
 
 /**
- * Why a node's copy is unknown. `refused`: the node was away for long and does not trust its copy yet. `failed`: this
- * node's own store could not read it.
+ * Why a node's object is unknown. `refused`: after a long downtime the node has not validated its data yet. `failed`: the local store
+ * could not read it.
  */
 export type ReplicaFault = CallFault | 'failed';
 
-/** What a node answered. */
+/** One node's response. */
 export interface Copy {
   readonly id: NodeId;
   readonly role: Role;
@@ -24,7 +24,7 @@ export interface Copy {
   readonly held: VersionedObject | undefined | ReplicaFault;
 }
 
-/** Asks all nodes of the preference list, primaries first. Never rejects. */
+/** Primaries come first. Never rejects. */
 export function inspectReplicas(node: PlacementDependencies, address: Address): Promise<Copy[]> {
   const placement = node.routes.placement(address.partition, node.keyspaces.ofRow(address).n);
   const asked = placement.targets.map(async (target, place): Promise<Copy> => {
@@ -34,7 +34,7 @@ export function inspectReplicas(node: PlacementDependencies, address: Address): 
   return Promise.all(asked);
 }
 
-/** The merge of all copies, which is what they should be equal to. Undefined if no node holds anything. */
+/** The merge of all objects, which every replica should hold. Undefined if no node holds anything. */
 export function unionOf(copies: readonly Copy[]): VersionedObject | undefined {
   return copies.reduce<VersionedObject | undefined>((union, { held }) => {
     if (held === undefined || typeof held === 'string') return union;
@@ -44,15 +44,15 @@ export function unionOf(copies: readonly Copy[]): VersionedObject | undefined {
 
 async function heldBy({ peer }: Target, replica: Replica, address: Address): Promise<Copy['held']> {
   if (peer === undefined && !replica.serves(address.partition)) return 'refused';
-  if (peer === undefined) return ownCopy(replica, address);
+  if (peer === undefined) return readLocal(replica, address);
   const answer = await getFrom(peer, address, 0);
   if (answer === 'nothing' || answer === 'same') return undefined;
   return typeof answer === 'string' ? answer : decodeObject(answer);
 }
 
-function ownCopy(replica: Replica, address: Address): Promise<Copy['held']> {
+function readLocal(replica: Replica, address: Address): Promise<Copy['held']> {
   return new Promise((resolve) => {
-    // A copy: the record may change while the others are asked.
+    // A copy: the record may change while the other nodes are read.
     const take = (object: Buffer | undefined) =>
       resolve(object === undefined ? undefined : decodeObject(Buffer.from(object.subarray(0, objectLength(object)))));
     const known = replica.peek(address);

@@ -15,31 +15,31 @@ const ENCODABLE_CLOCK_ENTRIES_MAX = 255;
 export const SIBLINGS_MAX = 1_000;
 
 /**
- * Most clock entries after a put. A clock keeps the actors of all siblings even when it is cut. So beyond this, a put
+ * Most clock entries after a put. A clock keeps the actors of all siblings even when it is truncated. So beyond this, a put
  * by one more actor is refused until the siblings are merged.
  */
 export const CLOCK_ENTRIES_LEFT_MAX = 15;
 
 /**
- * Most bytes of values that are under way from one coordinator to the replicas. Further writes wait. This is two
+ * Most bytes of values in flight from one coordinator to the replicas. Further writes wait. This is two
  * batches of the store, so that one fills while the other is written. With more, each write would wait longer, and
- * peers give up on writes that wait for long.
+ * peers time out writes that wait too long.
  */
 export const WRITE_BYTES_IN_FLIGHT_MAX = 2 * BATCH_BYTES_MAX;
 /** The share of memoryBytesMax that they may take. So the writes of three coordinators fit into memory. */
 export const WRITE_SHARE_MAX = (DIRTY_SHARE_MAX - HELD_FAST_SHARE_MAX) / 3;
-/** There is always room for this many bytes, and for one write of any length. */
+/** This many bytes, or one write of any size, are always allowed. */
 export const WRITE_BYTES_IN_FLIGHT_MIN = 1024 * 1024;
 /**
- * If writes take a longer share of the request timeout than the first figure, the room shrinks to the second. Otherwise
+ * If writes take a longer share of the request timeout than the first figure, the limit shrinks by the second. Otherwise
  * each write adds some bytes.
  */
 export const WRITE_TIMEOUT_SHARE = 0.25;
 export const WRITE_LIMIT_SHRINKS_TO = 0.7;
 export const WRITE_LIMIT_GROWTH = 16 * 1024;
 /**
- * So many writes may be under way, whatever their length: at most, and at least where they take long. A node begins with few, as it is slow at
- * first. Those that wait for a key which a transaction has are to leave room for others.
+ * Bounds of the limit on writes in flight, whatever their size. A node starts with a low limit, because it is slow at first. The
+ * minimum leaves capacity for other writes while some wait for a locked key.
  */
 export const WRITES_IN_FLIGHT_MAX = 16_384;
 export const WRITES_IN_FLIGHT_MIN = 256;

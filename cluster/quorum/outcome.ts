@@ -1,7 +1,7 @@
-/** What failures say of writes: whoever hears that nothing was written may have it done elsewhere. */
+/** Whether a failed request may have written anything. If it has not, it can be retried at another node. */
 import type { Failure } from '../failure.js';
 
-/** Whether a node may have written something for the request. Only if none has does it do no harm to send a request again. */
+/** Whether a node may have written something for the request. A retry is safe only if none has. */
 export function mayHaveWritten(failure: Failure): boolean {
   switch (failure.code) {
     case 'WriteQuorumNotMet':
@@ -25,7 +25,7 @@ export function isNothingDone(failure: Failure): boolean {
   return failure.code === 'ReadQuorumNotMet' || (failure.code === 'WriteQuorumNotMet' && !failure.attempted);
 }
 
-/** Whether a node has refused a write because its disk is nearly full. Other nodes hear that it lacks no replica. */
+/** Whether a node has refused a write because its disk is nearly full. On the wire that is a failed quorum with `needed` 0. */
 export function lacksRoom(failure: Failure): boolean {
   if (failure.code === 'StoreFailed') return failure.lacksRoom === true && isNothingDone(failure);
   return failure.code === 'WriteQuorumNotMet' && failure.needed === 0;
@@ -59,13 +59,13 @@ export function ofPart(failure: Failure): Failure {
   }
 }
 
-/** Of the failures of several runs the one to tell: one that may have written, or else one that names what is wrong with a store. */
+/** Chooses which of two failures to report: one that may have written, or else one that names what is wrong with a store. */
 export function moreTelling(first: Failure, second: Failure): Failure {
   const weight = (failure: Failure): number => (mayHaveWritten(failure) ? 2 : failure.code === 'StoreFailed' ? 1 : 0);
   return weight(second) > weight(first) ? second : first;
 }
 
-/** What has become of several writes together. */
+/** The combined outcome of several writes. */
 export class SharedOutcome {
   #failed: Failure | undefined;
   #hasWritten = false;

@@ -1,13 +1,12 @@
 /**
- * HOT PATH. One write of one row, or of a group of rows (Dynamo §4.5): the own replica takes the objects, the other
- * primaries are sent them, and the write ends when W have acknowledged. It is its own callback everywhere.
+ * HOT PATH. One write of a row or a group of rows (Dynamo §4.5). The local replica stores the objects, the other primaries receive them,
+ * and the write ends when W have acknowledged. The object is its own callback, which saves allocating closures.
  *
- * A primary that can't be reached or fails before that is stood in for by the next reachable node of the preference list,
- * which keeps a hint (Dynamo §4.6, sloppy quorum). Where no such node is left, the coordinator keeps the hint.
+ * The next reachable node of the preference list replaces a primary that is unreachable or fails before that, and keeps a hint (Dynamo
+ * §4.6, sloppy quorum). If no such fallback is left, the coordinator keeps the hint.
  *
- * While a partition moves, those that are to hold it and those that are to hold it no longer are sent the objects too. The
- * write ends when W and one for each of these that can be reached have acknowledged: see `placement.ts`. One that fails is
- * left out; one that still holds the keys gets hints.
+ * While a partition moves, receivers and retiring holders get the objects too (see `tally.ts`). No fallback replaces one that fails; a
+ * retiring holder gets hints.
  */
 
 import type { Failure } from '../failure.js';
@@ -20,12 +19,13 @@ import { isPast } from '../wire/forward-stamp.js';
 import { AS_LEAD } from '../wire/limits.js';
 import type { Peer, ReplyHandler } from '../wire/peer.js';
 import type { WriteDependencies } from './dependencies.js';
-import { type DurabilityPlan, durabilityPlan, ENOUGH, putVerdict, TOO_FEW } from './durability.js';
+import { type DurabilityPlan, durabilityPlan } from './durability.js';
 import { Fallbacks, primaryCoveredLocally } from './fallbacks.js';
 import { beforeWriting, ofPart } from './outcome.js';
 import { PUT_LEADER_INELIGIBLE, PUT_STORE_FAILED, PUT_STORED, PUT_STORED_WITH_MORE } from './put-status.js';
 import type { Policy, ReplicateDone, RowPut } from './row-put.js';
 import { SyncElsewhere } from './sync-elsewhere.js';
+import { QUORUM_FAILED, QUORUM_MET, Tally } from './tally.js';
 import type { WriteAge } from './writes-in-flight.js';
 import { FLUSHED, NOT_IN_MEMORY, WrittenObjects } from './written-objects.js';
 
@@ -37,40 +37,32 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
   readonly #done: ReplicateDone;
   readonly #plan: DurabilityPlan;
   readonly #objects: WrittenObjects;
-  #placement: Placement;
-  /** Answers that are to come. */
-  #outstanding = 0;
-  /** Whether the own replica took the objects, so that the others were sent them. */
-  #sent = false;
+  readonly #tally: Tally;
   readonly #startedUs: number;
-  /** How many primaries hold the object and nothing beside it, as far as they say. */
+  #placement: Placement;
+  /** Whether the objects were sent to the other replicas. */
+  #sent = false;
+  /** How many primaries report that they hold this object and no other sibling. */
   #agreeing = 1;
-  /** Whether this counts among the writes under way. */
-  #inRoom = false;
-  /** Acknowledgements of primaries, and of nodes that stand in for them. */
-  #acknowledged = 0;
-  /** Acknowledgements of receivers and retiring holders, and how many of these could be reached. */
-  #acknowledgedBeside = 0;
-  #reachableBeside = 0;
-  /**
-   * How many parts of the own acknowledgement are missing: the objects, and hints if this node stands in for another.
-   */
+  /** Whether this write counts towards the in-flight limit. */
+  #isInFlight = false;
+  /** Outstanding parts of the local acknowledgement: the objects, and the hints if this node is a fallback. */
   #localWaits = 1;
-  /** Whether the synced copy that `durability` needs besides the W is safe: the own copy, or one in its place. */
+  /** Whether the synced write that `fsync-one` requires is done, locally or at another replica. */
   #requiredSafe = false;
   #localFailure: Failure | undefined;
-  /** The primary that this node stands in for, if it is not a primary. */
-  #ownFor: NodeId | undefined;
+  /** The primary for which this node keeps the objects, if it is not a primary itself. */
+  #coveredPrimary: NodeId | undefined;
   #allReachable = false;
-  /** Since its objects are on their way. */
+  /** Set from when the objects are sent until the write ends. */
   #age: WriteAge | undefined;
-  /** Whether this node is not a primary, while a primary can't be reached. */
-  #standsIn = false;
-  /** Exists only if a primary has failed. */
-  #standIns: Fallbacks | undefined;
+  /** Whether this node is not a primary, and a primary is unreachable. */
+  #isFallback = false;
+  /** Created when the first primary fails. */
+  #fallbacks: Fallbacks | undefined;
   #finished = false;
 
-  /** Several rows must be a group whose nodes all take them in one step. */
+  /** Several rows must be a group (see `replicate.ts`). */
   constructor(
     node: WriteDependencies,
     rows: readonly RowPut[],
@@ -87,6 +79,7 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
     this.#done = done;
     this.#plan = durabilityPlan(keyspace, policy.loose);
     this.#objects = new WrittenObjects(node, rows, policy);
+    this.#tally = new Tally(keyspace.sloppy);
     this.#startedUs = node.world.clock.monotonicUs();
   }
 
@@ -95,9 +88,9 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
     return this.#write(undefined);
   }
 
-  /** For one row, after `start` has returned false. Writes of one key that wait so keep their order. */
+  /** For one row, after `start` has returned false. Writes that wait for the same key keep their order. */
   startWhenLoaded(): void {
-    this.#enterRoom();
+    this.#enterFlight();
     this.#node.replica.load(this.#rows[0].address, this);
   }
 
@@ -114,21 +107,21 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
     if (this.#localFailure !== undefined) return;
     if (failure !== undefined) {
       this.#localFailure = failure;
-      this.#failedHere(failure);
+      this.#failedLocally(failure);
     } else if (--this.#localWaits === 0) {
       this.#requiredSafe = true;
-      this.#countOwn();
+      this.#countLocal();
     }
   }
 
   putReplied(peer: Peer, status: number): void {
     if (status === PUT_LEADER_INELIGIBLE) {
-      this.#refusedAsLead();
+      this.#rejectedAsLeader();
       return;
     }
-    if (status === PUT_STORED && this.#standIns === undefined) this.#agreeing++;
+    if (status === PUT_STORED && this.#fallbacks === undefined) this.#agreeing++;
     if (status !== PUT_STORED && status !== PUT_STORED_WITH_MORE) this.#missed(peer.id, status === PUT_STORE_FAILED);
-    else if (this.#isBeside(peer.id)) this.#countBeside();
+    else if (this.#isTransitional(peer.id)) this.#countTransitional();
     else this.#count(true);
   }
 
@@ -154,52 +147,52 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
       this.#finish(obstacle === FLUSHED ? undefined : obstacle);
       return true;
     }
-    const answer = this.#objects.writeHere(this.#plan.local, this);
+    const answer = this.#objects.writeLocally(this.#plan.local, this);
     if (answer === undefined) return false;
-    this.#enterRoom();
-    this.#wroteHere(answer);
+    this.#enterFlight();
+    this.#wroteLocally(answer);
     return true;
   }
 
-  /** No other node can tell what is damaged here, and the put replaces whatever it was: else nobody could write the key any more. */
+  /** A put without a context replaces a damaged row that has no other replica. Otherwise the key could never be written again. */
   #replacesDamage(failure: Failure): boolean {
     const isDamage = failure.code === 'StoreFailed' && failure.isDamage === true;
     const replaces = isDamage && this.#rows[0].context === undefined && this.#placement.targets.length === 1;
-    // This actor may have written what is lost.
+    // The lost row may have had dots of this actor.
     if (replaces) this.#node.identity.objectsLeave();
     return replaces;
   }
 
-  /** One refusal is enough: whoever leads the keys now may have read them already. */
-  #refusedAsLead(): void {
+  /** One rejection fails the write: the new leader may already have read the keys. */
+  #rejectedAsLeader(): void {
     this.#node.leads.wasRefused();
-    this.#answered();
-    const answered = this.#acknowledged + this.#acknowledgedBeside;
+    this.#tally.discard();
+    this.#leaveFlight();
+    const answered = this.#tally.successes;
     const isLedElsewhere = true;
-    if (this.#finished) this.#settledBehind();
+    if (this.#finished) this.#releaseIfIdle();
     else this.#finish({ code: 'WriteQuorumNotMet', answered, needed: this.#w, attempted: true, isLedElsewhere });
   }
 
-  /** What a peer hears of the durability, and of who writes. */
+  /** The durability byte of the request, with the flag that marks a leader's write. */
   get #safety(): number {
     const { remote } = this.#plan;
     return this.#policy.asLeader === true ? remote | AS_LEAD : remote;
   }
 
-  /** The write counts among those under way. */
-  #enterRoom(): void {
-    if (this.#inRoom) return;
-    this.#inRoom = true;
+  #enterFlight(): void {
+    if (this.#isInFlight) return;
+    this.#isInFlight = true;
     this.#node.counters.coordinated_puts += this.#rows.length;
     this.#node.writes.begin(this.#objects.valueBytes);
   }
 
-  /** Something has been answered, or given up, behind the end. */
-  #settledBehind(): void {
-    if (this.#outstanding === 0) this.#objects.release();
+  /** Releases the objects once the write has ended and no response is outstanding. */
+  #releaseIfIdle(): void {
+    if (this.#tally.outstanding === 0) this.#objects.release();
   }
 
-  /** Whether enough nodes can be reached, and it is not too late. If not, the write has ended. */
+  /** Whether enough nodes are reachable and the deadline has not passed. If not, this ends the write. */
   #mayWrite(): boolean {
     const { sloppy } = this.#keyspace;
     const { targets, n, isPrimary, isOwn } = this.#placement;
@@ -213,20 +206,21 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
     }
     this.#allReachable = primaries === n;
     if (!isPrimary) {
-      this.#standsIn = primaries < n;
-      if (this.#standsIn || !isOwn) this.#ownFor = primaryCoveredLocally(targets, n);
+      this.#isFallback = primaries < n;
+      if (this.#isFallback || !isOwn) this.#coveredPrimary = primaryCoveredLocally(targets, n);
     }
     return true;
   }
 
-  /** The own replica has answered so. The others are sent the objects, unless it has refused them. */
-  #wroteHere(status: StoreAnswer): void {
-    this.#outstanding = 1;
-    // If the own replica has refused the objects, no other node may have them. This actor's next dot for the key would
+  /** Sends the objects to the other replicas, unless the local replica has rejected them. */
+  #wroteLocally(status: StoreAnswer): void {
+    this.#tally.expect(1);
+    // If the local replica has rejected the objects, no other node may have them. This actor's next dot for the key would
     // claim to have seen this one, and merges would drop it.
     if (status !== REFUSED || this.#policy.isDue === true) {
-      // The own copy counts once the hints are as safe as the objects.
-      if (this.#ownFor !== undefined) this.#localWaits += this.#objects.keepHints(this.#ownFor, this.#plan.local, this);
+      // The local replica counts once the hints are as durable as the objects.
+      if (this.#coveredPrimary !== undefined)
+        this.#localWaits += this.#objects.keepHints(this.#coveredPrimary, this.#plan.local, this);
       this.#send();
     }
     if (status === STORED) this.stored(undefined);
@@ -234,14 +228,14 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
 
   #finish(failure: Failure | undefined): void {
     this.#finished = true;
-    // A write that is refused before it begins counts too.
-    if (!this.#inRoom) this.#node.counters.coordinated_puts += this.#rows.length;
+    // A write that is rejected before it begins counts too.
+    if (!this.#isInFlight) this.#node.counters.coordinated_puts += this.#rows.length;
     if (this.#age !== undefined) this.#node.writes.isAnswered(this.#age);
     this.#age = undefined;
     const nowUs = this.#node.world.clock.monotonicUs();
     const us = nowUs - this.#startedUs;
     this.#node.writes.took(us, nowUs);
-    this.#leaveRoom();
+    this.#leaveFlight();
     if (failure?.code === 'StoreFailed' && !this.#sent && this.#policy.elsewhere !== undefined) {
       this.#policy.elsewhere(this.#rows, failure, this.#done);
       return;
@@ -251,7 +245,7 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
     const isAgreed = this.#agreeing >= Math.min(this.#keyspace.r, this.#placement.n);
     if (this.#sent) this.#done(failure && ofPart(failure), this.#objects.all, isAgreed);
     else this.#done(failure && beforeWriting(failure), [], false);
-    this.#settledBehind();
+    this.#releaseIfIdle();
   }
 
   #send(): void {
@@ -260,9 +254,9 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
     const { onlyHere, heldBy, compares } = this.#policy;
     if (onlyHere === true) return;
     const { targets, n, written, isOwn } = this.#placement;
-    // All are counted before the first is asked, because a peer may answer during the call.
-    this.#outstanding = isOwn ? written : written + 1;
-    if (written > n) this.#reachableBeside = countReachable(targets, n, written);
+    // The local replica's response is expected already.
+    this.#tally.expect(isOwn ? written - 1 : written);
+    if (written > n) this.#tally.awaitTransitional(countReachable(targets, n, written));
     for (let place = 0; place < written; place++) {
       const target = targets[place];
       if (target?.peer === undefined) continue;
@@ -274,33 +268,32 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
   }
 
   /**
-   * A node has not taken the objects. While W is not reached, another one stands in. `failed`: the node can't be relied
-   * on at all now. If it has only refused this request, a stand-in is used only when necessary.
+   * A node has not stored the objects. Until W is reached, a fallback replaces it. `failed` is false if the node only rejected this
+   * request, for example under load; a fallback is then used only if W cannot be reached without it.
    */
   #missed(id: NodeId, failed: boolean): void {
-    const primary = this.#standIns?.meantFor(id) ?? id;
-    if (primary !== this.#ownFor && !this.#isReceiver(primary)) {
-      const needed = !this.#isBeside(primary) && (failed || this.#acknowledged + this.#outstanding - 1 < this.#w);
-      if (needed && !this.#finished && this.#keyspace.sloppy && this.#standIn(primary)) return;
-      // Hints are only for nodes that are down. Anti-entropy brings a slow node what it missed. A retiring holder still
-      // says that it holds the key, and becomes a primary at once if the ring wants it again. A receiver makes sure
-      // that it has everything.
+    const primary = this.#fallbacks?.meantFor(id) ?? id;
+    if (primary !== this.#coveredPrimary && !this.#isReceiver(primary)) {
+      const needed = !this.#isTransitional(primary) && (failed || this.#tally.attainable - 1 < this.#w);
+      if (needed && !this.#finished && this.#keyspace.sloppy && this.#sendToFallback(primary)) return;
+      // Hints are only for nodes that are down; anti-entropy repairs a slow node. A retiring holder gets them because it becomes a
+      // primary again at once if the ring changes back. A receiver needs none: it fetches the whole partition.
       if (this.#isDown(primary)) for (const { address } of this.#rows) this.#node.hints.note(primary, address);
     }
     this.#count(false);
   }
 
-  #standIn(primary: NodeId): boolean {
-    this.#standIns ??= new Fallbacks(this.#placement);
-    const peer = this.#standIns.take(primary);
+  #sendToFallback(primary: NodeId): boolean {
+    this.#fallbacks ??= new Fallbacks(this.#placement);
+    const peer = this.#fallbacks.take(primary);
     if (peer === undefined) return false;
     this.#node.counters.stand_ins++;
     this.#objects.sendInstead(peer, this, this.#safety, primary);
     return true;
   }
 
-  /** Whether the node is sent the objects only because the partition moves, not as a primary or a stand-in. */
-  #isBeside(id: NodeId): boolean {
+  /** Whether the node is a receiver or a retiring holder. */
+  #isTransitional(id: NodeId): boolean {
     const { targets, n, written } = this.#placement;
     for (let place = n; place < written; place++) if (targets[place]?.id === id) return true;
     return false;
@@ -317,8 +310,8 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
     return target !== undefined && !isReachable(target);
   }
 
-  /** The own store can't keep the objects, but others can. */
-  #failedHere(failure: Failure): void {
+  /** The local store has failed; other replicas may still store the objects. */
+  #failedLocally(failure: Failure): void {
     if (!this.#sent) {
       if (!this.#finished) this.#finish(failure);
       return;
@@ -326,17 +319,17 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
     if (this.#plan.localRequired && !this.#finished) this.#syncElsewhere(failure);
     const { targets, ownPlace } = this.#placement;
     const own = targets[ownPlace];
-    if (own === undefined || this.#ownFor !== undefined) this.#count(false);
+    if (own === undefined || this.#coveredPrimary !== undefined) this.#count(false);
     else this.#missed(own.id, true);
   }
 
   #syncElsewhere(failure: Failure): void {
     const { targets, written } = this.#placement;
     const holders = targets.flatMap(({ id, peer }, place) =>
-      peer?.reachable() === true && (place < written || this.#standIns?.has(id)) ? [peer] : [],
+      peer?.reachable() === true && (place < written || this.#fallbacks?.has(id)) ? [peer] : [],
     );
-    // The put waits for it as for an answer, but it does not count towards W.
-    this.#outstanding++;
+    // The write waits for this response, which does not count towards W.
+    this.#tally.expect(1);
     this.#objects.mayBeInFlight();
     new SyncElsewhere(
       holders,
@@ -350,61 +343,45 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
   }
 
   #count(acknowledged: boolean): void {
-    this.#answered();
-    if (acknowledged) this.#acknowledged++;
-    this.#settle();
+    if (acknowledged) this.#tally.count();
+    else this.#tally.discard();
+    this.#decide();
   }
 
-  /** One of the nodes that were sent the objects has answered, or is given up. */
-  #answered(): void {
-    this.#outstanding--;
-    this.#leaveRoom();
-  }
-
-  /**
-   * Called when the write has ended for its client and for all peers. It then makes room for others. The own store counts
-   * what still waits for it.
-   */
-  #leaveRoom(): void {
-    if (!this.#inRoom || !this.#finished) return;
+  /** Frees in-flight capacity once the client and all peers are done. The local replica bounds its own backlog. */
+  #leaveFlight(): void {
+    if (!this.#isInFlight || !this.#finished) return;
     const own = this.#localWaits > 0 && this.#localFailure === undefined ? 1 : 0;
-    if (this.#sent && this.#outstanding > own) return;
-    this.#inRoom = false;
+    if (this.#sent && this.#tally.outstanding > own) return;
+    this.#isInFlight = false;
     this.#node.writes.end(this.#objects.valueBytes);
   }
 
-  /** The own copy of a fallback does not count if all primaries can be reached, because no later quorum includes it. */
-  #countOwn(): void {
+  /** A fallback's own replica does not count while all primaries are reachable, because no later read would include it. */
+  #countLocal(): void {
     const { isPrimary, isOwn } = this.#placement;
-    if (isOwn && !isPrimary) this.#countBeside();
-    else this.#count(isPrimary || this.#standsIn);
+    if (isOwn && !isPrimary) this.#countTransitional();
+    else this.#count(isPrimary || this.#isFallback);
   }
 
-  #countBeside(): void {
-    this.#answered();
-    this.#acknowledgedBeside++;
-    this.#settle();
+  #countTransitional(): void {
+    this.#tally.countTransitional();
+    this.#decide();
   }
 
-  #settle(): void {
+  #decide(): void {
+    this.#leaveFlight();
     if (this.#finished) {
-      this.#settledBehind();
+      this.#releaseIfIdle();
       return;
     }
     if (this.#policy.merges === true && this.#localWaits > 0 && this.#localFailure === undefined) return;
     const w = this.#w;
-    const verdict = putVerdict(
-      this.#policy.onlyHere === true ? 1 : w,
-      this.#keyspace.sloppy,
-      this.#acknowledged,
-      this.#acknowledgedBeside,
-      this.#reachableBeside,
-      this.#outstanding,
-    );
-    if (verdict === ENOUGH && (this.#requiredSafe || !this.#plan.localRequired)) this.#finish(undefined);
-    else if (verdict === TOO_FEW || this.#outstanding === 0) {
-      const answered = this.#acknowledged + this.#acknowledgedBeside;
-      // The failure of the own store says more than the number of answers.
+    const verdict = this.#tally.verdict(this.#policy.onlyHere === true ? 1 : w);
+    if (verdict === QUORUM_MET && (this.#requiredSafe || !this.#plan.localRequired)) this.#finish(undefined);
+    else if (verdict === QUORUM_FAILED || this.#tally.outstanding === 0) {
+      const answered = this.#tally.successes;
+      // A local store failure is more informative than the number of acknowledgements.
       this.#finish(this.#localFailure ?? { code: 'WriteQuorumNotMet', answered, needed: w, attempted: true });
     }
   }

@@ -1,24 +1,23 @@
 /**
- * HOT PATH. Chooses the replica that a get asks next: the one that will probably answer first. It considers how long
- * the last answers took and how many requests are outstanding. The rank is that of C3 (Suresh et al., NSDI 2015,
- * section 3.1): the third power of the queue prevents that a fast replica gets all requests. Allocates nothing.
+ * HOT PATH. Chooses the replica that a get reads next: the one expected to respond first. It considers how long
+ * recent responses took and how many requests are outstanding. The rank is that of C3 (Suresh et al., NSDI 2015,
+ * section 3.1): the third power of the queue keeps a fast replica from getting all requests. Allocates nothing.
  */
 
 import type { Placement } from '../placement/placement.js';
 import type { Peer } from '../wire/peer.js';
 
-/** Faster answers count as equally fast, so that the shorter queue decides. */
+/** Faster responses count as equally fast, so that the shorter queue decides. */
 const EQUAL_UNDER_US = 1000;
 /** Higher than any rank. */
 const HIGHEST = Number.POSITIVE_INFINITY;
-/** A replica that is passed over is tried again after this time, because it may have become fast. */
+/** A replica that is skipped is probed again after this time, because it may have become fast. */
 export const TRY_AGAIN_US = 500_000;
-/** A replica that is this many times slower than the chosen one is passed over because it is slow, not by chance. */
+/** A replica that is this many times slower than the chosen one counts as slow. */
 const SLOWER_TIMES = 4;
 
 /**
- * Replicas with a lower rank are asked first. `expectedUs`: the expected time of an answer; `outstanding`: requests
- * under way.
+ * Replicas with a lower rank are read first. `expectedUs`: the expected response time; `outstanding`: requests in flight.
  */
 export function rankOf(expectedUs: number, outstanding: number): number {
   const queue = 1 + outstanding;
@@ -46,8 +45,8 @@ export function nextPrimary({ n, targets }: Placement, askedMask: number, nowUs:
 }
 
 /**
- * As the first that `nextPrimary` gives, for a question about many keys. Of several that are fast each is asked now and then: a replica that
- * hears of no reads takes its keys for unused, and evicts them.
+ * Like the first choice of `nextPrimary`, for a request about many keys. It alternates between equally fast replicas, because one that
+ * sees no reads considers its keys unused and evicts them.
  */
 export function anyPrimary(placement: Placement, nowUs: number): number {
   const first = nextPrimary(placement, 0, nowUs);
@@ -58,8 +57,8 @@ export function anyPrimary(placement: Placement, nowUs: number): number {
 }
 
 /**
- * The index of a primary that has been passed over as slow for so long that it should be tried. It is asked in addition
- * to the others, so nobody waits for it. -1: none.
+ * The index of a primary that has been skipped as slow and is due for a probe. It is read in addition to the quorum, so the get
+ * does not wait for it. -1: none.
  */
 export function primaryToTry({ n, targets }: Placement, askedMask: number, nowUs: number): number {
   let askedUs = 0;

@@ -1,8 +1,8 @@
 /**
- * HOT PATH. The way of rows to their replicas, one row or many.
+ * HOT PATH. Writes one or many rows to their replicas.
  *
  * Rows whose replicas are the same nodes, and that have the same settings, are a *group*. A group is one write
- * (`quorum-write.ts`): one frame to each node, which has all of its rows in one step or none, in memory and on its disk.
+ * (`quorum-write.ts`): one frame to each node, which applies all of its rows or none, in memory and on its disk.
  */
 
 import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
@@ -40,8 +40,8 @@ export function replicateLoaded(
   if (rows.some(({ address }) => node.replica.peek(address) === undefined)) return false;
   const parts = new Parts(rows.length, policy, done);
   for (const group of groups) {
-    if (group.isOneStep && group.start(node, parts.policy, parts.doneFor(group.places))) continue;
-    for (const place of group.places) replicate(node, [rows[place]], parts.policy, parts.doneFor([place]));
+    if (group.isOneStep && group.start(node, parts.policy, parts.doneFor(group.positions))) continue;
+    for (const position of group.positions) replicate(node, [rows[position]], parts.policy, parts.doneFor([position]));
   }
   if (rows.length === 0) done(undefined, []);
   return true;
@@ -55,7 +55,7 @@ export function replicateSeparately(
   done: ReplicateDone,
 ): void {
   const parts = new Parts(rows.length, policy, done);
-  for (const [place, row] of rows.entries()) replicate(node, [row], parts.policy, parts.doneFor([place]));
+  for (const [position, row] of rows.entries()) replicate(node, [row], parts.policy, parts.doneFor([position]));
 }
 
 /** Whether the rows would be written in one step. */
@@ -108,12 +108,12 @@ class Parts {
     this.#missingRows = rowCount;
   }
 
-  /** For the write of the rows at these places. */
-  doneFor(places: readonly number[]): ReplicateDone {
+  /** For the write of the rows at these positions. */
+  doneFor(positions: readonly number[]): ReplicateDone {
     return (failure, objects) => {
       this.#outcome.add(failure);
-      for (const [at, object] of objects.entries()) this.#objects[places[at]] = object;
-      this.#missingRows -= places.length;
+      for (const [at, object] of objects.entries()) this.#objects[positions[at]] = object;
+      this.#missingRows -= positions.length;
       if (this.#missingRows === 0) this.#done(this.#outcome.failure, this.#objects);
     };
   }
@@ -128,8 +128,8 @@ function bytesOf({ address, written, made }: RowPut): number {
 /** Rows that are one write. */
 class Group {
   readonly rows: RowPut[] = [];
-  /** Where its rows stand among all. */
-  readonly places: number[] = [];
+  /** The positions of its rows in the caller's array. */
+  readonly positions: number[] = [];
   #bytes = 0;
 
   constructor(
@@ -137,9 +137,9 @@ class Group {
     readonly placement: Placement,
   ) {}
 
-  add(row: RowPut, place: number, bytes: number): void {
+  add(row: RowPut, position: number, bytes: number): void {
     this.rows.push(row);
-    this.places.push(place);
+    this.positions.push(position);
     this.#bytes += bytes;
   }
 
@@ -166,8 +166,8 @@ function groupsOf(node: WriteDependencies, rows: readonly RowPut[]): Group[] {
   const groups: Group[] = [];
   const isApart = hasTwice(rows);
   let group: Group | undefined;
-  for (let place = 0; place < rows.length; place++) {
-    const row = rows[place];
+  for (let position = 0; position < rows.length; position++) {
+    const row = rows[position];
     const keyspace = node.keyspaces.ofRow(row.address);
     const placement = node.routes.placement(row.address.partition, keyspace.n);
     const bytes = bytesOf(row);
@@ -180,12 +180,12 @@ function groupsOf(node: WriteDependencies, rows: readonly RowPut[]): Group[] {
       group = new Group(keyspace, placement);
       groups.push(group);
     }
-    group.add(row, place, bytes);
+    group.add(row, position, bytes);
   }
   return groups;
 }
 
-/** Up to so many rows are compared with each other, which is faster than a set. */
+/** Up to this many rows are compared pairwise, which is faster than a set. */
 const COMPARED_ROWS_MAX = 16;
 
 function hasTwice(rows: readonly RowPut[]): boolean {

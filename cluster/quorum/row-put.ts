@@ -1,4 +1,4 @@
-/** What `replicate` is given, and what it answers. */
+/** The arguments and the result of `replicate`. */
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
@@ -11,7 +11,7 @@ export interface RowPut {
   readonly address: Address;
   /** What the writer has seen. Undefined: all that the coordinator has. */
   readonly context: VersionVector | undefined;
-  /** One value, or several that stand beside each other as siblings. */
+  /** One value, or several that become siblings. */
   readonly written: readonly Written[];
   /** If given, no new value is written, but this object, which is final, is merged into what the replicas hold. */
   readonly made?: ObjectBytes | undefined;
@@ -21,27 +21,27 @@ export interface RowPut {
   readonly datedBackUs?: number | undefined;
 }
 
-/** How rows are written, beside what their keyspaces say. */
+/** How rows are written, in addition to the settings of their keyspaces. */
 export interface Policy {
-  /** This node writes as the lead of the keys. A replica that knows of another lead refuses them. */
+  /** This node writes as the leader of the keys. A replica that knows it to be ineligible rejects them. */
   readonly asLeader?: boolean;
-  /** Others get the `made` objects even if this node has no room for them. Whoever says so has this node mint under a new actor then. */
+  /** Other replicas get the `made` objects even if the local store is full. The caller must then switch this node to a new actor. */
   readonly isDue?: boolean;
-  /** The `made` objects need not reach a store together. They are as safe as this says, or as their keyspace does if that is safer. */
+  /** The `made` objects need not reach a store together. This is their minimum durability. */
   readonly loose?: 'log' | 'fsync';
-  /** All rows are `made`, and go to the others as they are. The own replica merges them as those do, and is waited for. */
+  /** All rows are `made`, and go to the others as they are. The local replica merges them too, and the write waits for it. */
   readonly merges?: boolean;
   /** This primary has the `made` objects already. It counts as if it had acknowledged. */
   readonly heldBy?: NodeId;
-  /** Only the own replica is written. Whoever hears of the end sends the objects to the others. */
+  /** Only the local replica is written. The origin node sends the objects to the others. */
   readonly onlyHere?: boolean;
-  /** For one row: asks the others whether they hold more than this node. All must be primaries that `comparesPuts`. */
+  /** For one row: the other replicas, which must all be primaries, report whether they hold more than this node. */
   readonly compares?: boolean;
   /** No write may begin after this time on the monotonic clock. */
   readonly notAfterUs?: number;
   /** `done` reads the objects only during its call. So the memory of a long one is used again. */
   readonly reusesMemory?: boolean;
-  /** Takes over rows if the own store has failed before anything was sent. Without it, that is the failure of the write. */
+  /** Takes over rows if the local store has failed before anything was sent. Without it, that is the failure of the write. */
   readonly elsewhere?: (rows: readonly RowPut[], storeFailure: Failure, done: ReplicateDone) => void;
 }
 

@@ -1,10 +1,10 @@
 /**
- * HOT PATH. The question whether a replica holds the same versions of some keys: the body of `QUERY_KIND.sameVersions`.
+ * HOT PATH. The request that checks whether a replica holds the same versions of some keys: the body of `QUERY_KIND.sameVersions`.
  * Little-endian.
  *
  * ```
- *   question: rows      row: partition u16 | db u8 | fingerprint u32 | key bytes u32 | key
- *   answer:   for each row u8, 1: this replica serves the key, and holds the version with this fingerprint (0: nothing)
+ *   request:  rows      row: partition u16 | db u8 | fingerprint u32 | key bytes u32 | key
+ *   response: for each row u8, 1: this replica serves the key, and holds the version with this fingerprint (0: nothing)
  * ```
  */
 import type { Replica } from '../replica/replica.js';
@@ -19,11 +19,11 @@ const NOTHING: Buffer = Buffer.alloc(0);
 
 export interface HeldVersion {
   readonly address: Address;
-  /** Of what the asker holds; 0: nothing. */
+  /** Of the requester's version; 0: nothing. */
   readonly fingerprint: number;
 }
 
-/** The question with its kind. */
+/** The request, including its kind byte. */
 export function encodeSameQuestion(rows: readonly HeldVersion[]): Buffer {
   let length = 1 + ROW_FIELDS_BYTES * rows.length;
   for (const { address } of rows) length += address.key.length;
@@ -42,12 +42,12 @@ export function encodeSameQuestion(rows: readonly HeldVersion[]): Buffer {
   return bytes;
 }
 
-/** Whether the answer says so of the row with this index. */
+/** Whether the response confirms the version of the row with this index. */
 export function isSame(answer: Buffer, index: number): boolean {
   return answer[index] === 1;
 }
 
-/** Answers `QUERY_KIND.sameVersions`. A question that is cut off gets an empty answer. */
+/** Serves `QUERY_KIND.sameVersions`. A truncated request gets an empty response. */
 export function answerSameVersions(replica: Replica, partitionCount: number): AnswerQuery {
   return (_from, body, answer) => {
     const ends = rowEnds(body);
@@ -72,7 +72,7 @@ export function answerSameVersions(replica: Replica, partitionCount: number): An
   };
 }
 
-/** Where each row ends. Undefined: the last one is cut off. */
+/** Where each row ends. Undefined: the last one is truncated. */
 function rowEnds(body: Buffer): number[] | undefined {
   const ends: number[] = [];
   for (let at = 0; at < body.length; ) {

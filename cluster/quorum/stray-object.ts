@@ -3,8 +3,8 @@ import { highestCounter } from '../version/encoded.js';
 import type { ReadDependencies } from './dependencies.js';
 
 /**
- * Whether the primaries may have deleted the key, and forgotten the deletion, since a fallback got this copy. Handing
- * it over would bring the key back. If they lack it for another reason, the orphan sweep finds out.
+ * Whether the primaries may have deleted the key, and reaped its tombstone, since a fallback got this object. Passing it on would
+ * resurrect the key. If they lack it for another reason, the orphan sweep finds out.
  */
 export function mayBeReaped(
   node: Pick<ReadDependencies, 'hybridClock' | 'strayCopyMaxMs'>,

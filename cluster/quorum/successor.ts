@@ -22,7 +22,7 @@ import { TOO_LARGE, TOO_MANY_SIBLINGS } from './put-refusals.js';
 
 const SEEN_NOTHING: VersionVector = new Map();
 
-/** The record after a put, and whether its clock had to be cut. */
+/** The record after a put, and whether its clock had to be truncated. */
 export interface Successor {
   /** Undefined: the siblings have too many actors, and the put must be refused. */
   readonly record: Buffer | undefined;
@@ -39,17 +39,17 @@ export interface Minting {
   readonly isMember: (actor: ActorId) => boolean;
 }
 
-/** Whether `encodeReplacing` can replace everything seen by one value. It can if no clock has to be cut. */
+/** Whether `encodeReplacing` can replace everything seen by one value. It can if no clock has to be truncated. */
 export function isPlainReplacement(current: ObjectBytes | null, actor: Buffer, clockEntriesMax: number): boolean {
   if (current === null) return true;
   const entries = clockEntryCount(current);
-  // After merges the clock may be too long. Then it has to be cut, whichever actors are in it.
+  // After merges the clock may be too long. Then it has to be truncated, whichever actors are in it.
   return entries < clockEntriesMax || (entries === clockEntriesMax && clockHasActor(current, actor));
 }
 
 /**
  * The object after a put. Siblings that `context` has seen are removed (undefined: all). Each written value gets a dot
- * of its own. The clock is cut to `clockEntriesMax` (Dynamo §4.4).
+ * of its own. The clock is truncated to `clockEntriesMax` (Dynamo §4.4).
  */
 export function encodeSuccessor(
   current: ObjectBytes | null,
@@ -81,7 +81,7 @@ export function encodeSuccessor(
 
 /**
  * HOT PATH. The record after a put on `current`, with dots from this node's clock. Undefined: the put must be refused.
- * `memory`, if given, has room for the case that the first value replaces everything; the record may then be in it. `counter`: that of the
+ * `memory`, if given, is large enough for the case that the first value replaces everything; the record may then be in it. `counter`: that of the
  * only value that is written, if it is not to be the next one.
  */
 export function successorOf(
@@ -109,14 +109,14 @@ export function successorOf(
   return successor.record;
 }
 
-/** The counter of a value that counts as written so many µs ago, but after what is there. Only primaries make such. */
+/** The counter of a value that counts as written `us` µs ago, but after `current`. Only primaries backdate. */
 export function counterDatedBack(
   { hybridClock, replica }: VersioningDependencies,
   { db }: Address,
   current: ObjectBytes | null,
   us: number,
 ): number {
-  // The one behind what is there is left free for this (`hybrid-clock.ts`).
+  // The counter after the current one is left free for this (`hybrid-clock.ts`).
   const before = current === null ? replica.flushedUpTo(db) : highestCounter(current);
   return Math.max(before + 1, hybridClock.next() - us);
 }
@@ -128,7 +128,7 @@ export function highestSeen(context: VersionVector): number {
   return highest;
 }
 
-/** The merge of this node's copy and of what a quorum holds. */
+/** The merge of the local object and of what a quorum holds. */
 export function joinHeld(local: ObjectBytes | null, base: ObjectBytes | null): ObjectBytes | null {
   if (base === null || base === local) return local;
   return local === null ? base : joinBytes(local, base);

@@ -1,8 +1,8 @@
 import type { Peer, ReplyHandler } from '../wire/peer.js';
 
 /**
- * For `fsync-one`, if the coordinator's own store has failed: lets another replica sync the object. Asks one replica
- * after the other. They get the same object again, which changes nothing.
+ * For `fsync-one`, if the coordinator's local store has failed: has another replica sync the object. It tries one replica after the
+ * other. They receive the same object again, which is idempotent.
  */
 export class SyncElsewhere implements ReplyHandler {
   readonly #peers: readonly Peer[];

@@ -1,11 +1,10 @@
 /**
- * HOT PATH. How much of what clients write is on its way through this node: from the moment that a put begins until its client has
- * been answered and the last of the peers that it was sent to has answered or was given up, not only W of them. Who hands writes in
- * waits while there is no room, so that neither the links to peers, nor their stores, nor memory get more than they can do away with
- * in time. What waits for the own store after that is the own replica's to bound.
+ * HOT PATH. Backpressure for client writes. A put is in flight from its start until its client has the reply and every peer, not only W of
+ * them, has responded or timed out. New writes wait while the limit is reached, so that peer links, stores and memory are not overrun. The
+ * local replica bounds its own backlog.
  *
- * How much that is, is found out: the room shrinks while writes that use most of it take long to be acknowledged, and grows again,
- * slowly, while they do not. Waiting here does no harm; a write that waits for its replicas is given up after the request timeout.
+ * The limit adapts: it shrinks while writes that use most of it are acknowledged slowly, and otherwise grows slowly. A write that waits
+ * here has no timeout, whereas one that waits for its replicas fails after the request timeout.
  */
 import type { Replica } from '../replica/replica.js';
 import {
@@ -23,7 +22,7 @@ import {
 /** Writes that have begun between two calls of `whenAnswered`. */
 export interface WriteAge {
   unanswered: number;
-  readonly heard: (() => void)[];
+  readonly listeners: (() => void)[];
 }
 
 export class WritesInFlight {
@@ -32,30 +31,30 @@ export class WritesInFlight {
   readonly #tookMaxUs: number;
   readonly #replica: Pick<Replica, 'isBehind' | 'memoryBytesMax'>;
   #roomBytes = WRITE_BYTES_IN_FLIGHT_MAX;
-  /** When the room shrank last. */
+  /** When the byte limit last shrank. */
   #shrankUs = 0;
-  /** How many are under way, and may be: short ones take time too, where the machine is busy or slow. */
+  /** The number of writes is limited too, because small writes also take time on a busy machine. */
   #count = 0;
   #countMax = 2 * WRITES_IN_FLIGHT_MIN;
   #countShrankUs = 0;
   #isAwaited = false;
-  #age: WriteAge = { unanswered: 0, heard: [] };
-  /** The present one comes last. */
+  #age: WriteAge = { unanswered: 0, listeners: [] };
+  /** The current one comes last. */
   #ages: readonly WriteAge[] = [this.#age];
   #cameRoom: () => void = () => undefined;
 
-  /** `replica`: this node's own. Peers have as much memory, and take writes of several coordinators. */
+  /** `replica`: the local one. Peers have the same memory, and receive writes from several coordinators. */
   constructor(replica: Pick<Replica, 'isBehind' | 'memoryBytesMax'>, requestTimeoutMs: number) {
     this.#replica = replica;
     this.#tookMaxUs = requestTimeoutMs * 1000 * WRITE_TIMEOUT_SHARE;
   }
 
-  /** How many bytes may be under way now. */
+  /** How many bytes may be in flight now. */
   get roomBytes(): number {
     return Math.min(this.#roomBytes, this.#replica.memoryBytesMax * WRITE_SHARE_MAX);
   }
 
-  /** Calls `done` once all writes have been acknowledged or given up that have begun by now. */
+  /** Calls `done` once every write that has begun so far has been acknowledged or has failed. */
   whenAnswered(done: () => void): void {
     let left = 1;
     const answered = (): void => {
@@ -64,14 +63,14 @@ export class WritesInFlight {
     for (const age of this.#ages) {
       if (age.unanswered === 0) continue;
       left++;
-      age.heard.push(answered);
+      age.listeners.push(answered);
     }
-    this.#age = { unanswered: 0, heard: [] };
+    this.#age = { unanswered: 0, listeners: [] };
     this.#ages = [...this.#ages.filter(({ unanswered }) => unanswered > 0), this.#age];
     answered();
   }
 
-  /** A write begins to wait for its acknowledgements. To be handed to `isAnswered`. */
+  /** A write begins to wait for its acknowledgements. Pass the result to `isAnswered`. */
   awaits(): WriteAge {
     this.#age.unanswered++;
     return this.#age;
@@ -79,7 +78,7 @@ export class WritesInFlight {
 
   isAnswered(age: WriteAge): void {
     if (--age.unanswered > 0) return;
-    for (const heard of age.heard.splice(0)) heard();
+    for (const listeners of age.listeners.splice(0)) listeners();
   }
 
   /** Whether further writes should wait. A write that begins anyway is taken if the replicas can. */
@@ -101,7 +100,7 @@ export class WritesInFlight {
     this.#cameRoom();
   }
 
-  /** A write was acknowledged or given up at `nowUs` (monotonic), `us` after it began. */
+  /** A write was acknowledged or failed at `nowUs` (monotonic), `us` after it began. */
   took(us: number, nowUs: number): void {
     if (us <= this.#tookMaxUs) {
       if (this.#countMax < WRITES_IN_FLIGHT_MAX && this.#count * 2 >= this.#countMax) this.#countMax++;
@@ -114,18 +113,18 @@ export class WritesInFlight {
     if (us <= this.#tookMaxUs) {
       this.#roomBytes = Math.min(WRITE_BYTES_IN_FLIGHT_MAX, this.#roomBytes + WRITE_LIMIT_GROWTH);
     } else if (nowUs - us >= this.#shrankUs) {
-      // Writes that began before the room shrank say nothing about the present room.
+      // Writes that began before the limit shrank say nothing about the current limit.
       this.#shrankUs = nowUs;
       this.#roomBytes = Math.max(WRITE_BYTES_IN_FLIGHT_MIN, this.roomBytes * WRITE_LIMIT_SHRINKS_TO);
     }
   }
 
-  /** Calls `cameRoom` once for each `awaitRoom`, during the `end` of a write after which there is room. */
+  /** Calls `cameRoom` once for each `awaitRoom`, during the `end` of a write that frees capacity. */
   onRoom(cameRoom: () => void): void {
     this.#cameRoom = cameRoom;
   }
 
-  /** Somebody waits. A replica that was behind can catch up without a call, so check from time to time. */
+  /** Registers a waiting write. A lagging local replica can catch up without a callback, so the caller must also poll. */
   awaitRoom(): void {
     this.#isAwaited = true;
   }

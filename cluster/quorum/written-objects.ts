@@ -1,4 +1,4 @@
-/** HOT PATH. The objects of one write: how they come of its rows, and how a replica is given them. Who gets them is up to `quorum-write.ts`. */
+/** HOT PATH. The objects of one write: how they are built from its rows, stored and sent. `quorum-write.ts` decides which nodes get them. */
 
 import type { Failure } from '../failure.js';
 import { type Durability, STORED, type StoreAnswer, type WriteWaiter } from '../replica/replica.js';
@@ -69,8 +69,8 @@ export class WrittenObjects {
     return undefined;
   }
 
-  /** Gives the objects to the own replica, in the turn that made them. Undefined: a key has left memory, and nothing was written. */
-  writeHere(durability: Durability, waiter: WriteWaiter): StoreAnswer | undefined {
+  /** Gives the objects to the local replica, in the tick that built them. Undefined: a key has left memory, and nothing was written. */
+  writeLocally(durability: Durability, waiter: WriteWaiter): StoreAnswer | undefined {
     const { replica } = this.#node;
     const rows = this.#rows;
     // What another node has written already is no write of this one.
@@ -97,14 +97,14 @@ export class WrittenObjects {
     else peer.put(handler, address, safety, object, object.length, compares);
   }
 
-  /** Sends the objects to a peer that stands in for `primary`. */
+  /** Sends the objects to a peer that is a fallback for `primary`. */
   sendInstead(peer: Peer, handler: ReplyHandler, safety: number, primary: NodeId): void {
     const object = this.all[0];
     if (this.#group !== undefined) peer.putTogether(handler, primary, this.#group, safety);
     else peer.putHinted(handler, primary, this.#rows[0].address, safety, object, object.length);
   }
 
-  /** Keeps hints for a node for which this one stands in. Returns how many answers `waiter` will get. */
+  /** Keeps hints for a node for which this one is a fallback. Returns how many times `waiter` will be called. */
   keepHints(target: NodeId, durability: Durability, waiter: WriteWaiter): number {
     const { hints } = this.#node;
     return this.#rows.filter(({ address }) => hints.keep(target, address, durability, waiter) !== STORED).length;
@@ -115,7 +115,7 @@ export class WrittenObjects {
     this.#memory = undefined;
   }
 
-  /** Nobody reads or is sent the objects any more. */
+  /** Call when the objects are no longer read or being sent. */
   release(): void {
     if (this.#memory === undefined) return;
     spareMemory.give(this.#memory);
@@ -144,7 +144,7 @@ export class WrittenObjects {
     if (this.valueBytes >= SPARE_BYTES_MIN && this.#rows.length === 1 && this.#policy.reusesMemory === true) {
       this.#memory = spareMemory.take(replacingBytes(current ?? undefined, actor, written[0]));
     }
-    // What a fallback has made is handed over by its age.
+    // A fallback does not backdate, because the age of its objects decides whether they are handed off.
     const counter = isPrimary ? datedBackUs && counterDatedBack(node, address, current, datedBackUs) : undefined;
     const object = successorOf(node, current, context, written, actor, this.#memory, counter);
     if (object === undefined) return TOO_MANY_ACTORS;

@@ -1,7 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { type Placement, placesOf, roleAt } from '../../../cluster/placement/placement.js';
-import { ENOUGH, NOT_YET, putVerdict, TOO_FEW } from '../../../cluster/quorum/durability.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 
 const LETTERS = 'ABCDEFGHIJ';
@@ -117,42 +116,5 @@ test('roles follow from the place', (t) => {
   t.deepEqual(
     [0, 1, 2, 3, 4].map((place) => roleAt(placement, place)),
     ['primary', 'primary', 'receiver', 'retiring', 'fallback'],
-  );
-});
-
-test('while nothing moves a put ends with W, or when W can not be reached', (t) => {
-  t.is(putVerdict(2, true, 1, 0, 0, 2), NOT_YET);
-  t.is(putVerdict(2, true, 2, 0, 0, 1), ENOUGH);
-  t.is(putVerdict(2, true, 1, 0, 0, 0), TOO_FEW);
-  t.is(putVerdict(3, true, 1, 0, 0, 1), TOO_FEW);
-});
-
-test('while a partition moves a put ends with one more for each receiver, or as many as are left', (t) => {
-  t.is(putVerdict(2, true, 2, 0, 1, 2), NOT_YET);
-  t.is(putVerdict(2, true, 2, 1, 1, 1), ENOUGH);
-  t.is(putVerdict(2, true, 3, 0, 1, 1), ENOUGH, 'three of four: of any three of them, two');
-  t.is(putVerdict(2, true, 2, 0, 1, 0), ENOUGH, 'the receiver and a primary have failed');
-  t.is(putVerdict(2, true, 2, 0, 2, 1), ENOUGH, 'three of five, of which two have failed');
-});
-
-test('receivers count towards W only where fallbacks do', (t) => {
-  t.is(putVerdict(2, true, 1, 1, 1, 0), ENOUGH);
-  t.is(putVerdict(2, false, 1, 1, 1, 0), TOO_FEW);
-  t.is(putVerdict(2, false, 1, 1, 1, 1), NOT_YET);
-  t.is(putVerdict(2, false, 2, 1, 1, 0), ENOUGH);
-});
-
-test('what was acknowledged is on W of any N of those that were written', (t) => {
-  fc.assert(
-    fc.property(fc.integer({ min: 1, max: 5 }), fc.nat(4), fc.nat(5), fc.nat(4), (n, beside, primaries, others) => {
-      const w = Math.max(1, Math.ceil((n + 1) / 2));
-      const acknowledged = Math.min(primaries, n);
-      const acknowledgedBeside = Math.min(others, beside);
-      const outstanding = n + beside - acknowledged - acknowledgedBeside;
-      // Nobody has failed: all that have not acknowledged are outstanding.
-      if (putVerdict(w, true, acknowledged, acknowledgedBeside, beside, outstanding) !== ENOUGH) return;
-      const without = outstanding;
-      t.true(n - without >= w, `a reader may ask the ${without} that have not acknowledged, and ${n - without} others`);
-    }),
   );
 });

@@ -1,0 +1,77 @@
+/** HOT PATH. Counts the responses to one quorum read or write. It sends nothing, and does not know what is read or written. */
+
+export const QUORUM_MET = 0;
+/** The responses that are still outstanding decide. */
+export const QUORUM_PENDING = 1;
+/** The quorum cannot be met, even if every outstanding response succeeds. */
+export const QUORUM_FAILED = 2;
+
+export type Verdict = typeof QUORUM_MET | typeof QUORUM_PENDING | typeof QUORUM_FAILED;
+
+/**
+ * While a partition moves, a write also goes to its *transitional* replicas: receivers and retiring holders. It waits for one more
+ * acknowledgement for each of them that is reachable, as long as that is possible. Any N of the old and new replicas then include W that
+ * have the write (see `placement/placement.ts`).
+ */
+export class Tally {
+  readonly #isSloppy: boolean;
+  #outstanding = 0;
+  #regular = 0;
+  #transitional = 0;
+  #transitionalAwaited = 0;
+
+  /** `isSloppy`: transitional replicas count towards the quorum, as fallbacks do. */
+  constructor(isSloppy: boolean) {
+    this.#isSloppy = isSloppy;
+  }
+
+  /** Requests that have neither succeeded nor failed. */
+  get outstanding(): number {
+    return this.#outstanding;
+  }
+
+  /** Successful responses of all kinds of replica. */
+  get successes(): number {
+    return this.#regular + this.#transitional;
+  }
+
+  /** The most successes that primaries and fallbacks can still reach without a further request. */
+  get attainable(): number {
+    return this.#regular + this.#outstanding;
+  }
+
+  /** Must be called before the requests are sent, because a peer may respond during the call that sends one. */
+  expect(requests: number): void {
+    this.#outstanding += requests;
+  }
+
+  /** Sets how many of the expected responses come from reachable transitional replicas. */
+  awaitTransitional(replicas: number): void {
+    this.#transitionalAwaited = replicas;
+  }
+
+  /** A primary, or a fallback in place of one, has responded successfully. */
+  count(): void {
+    this.#outstanding--;
+    this.#regular++;
+  }
+
+  countTransitional(): void {
+    this.#outstanding--;
+    this.#transitional++;
+  }
+
+  /** A request has failed, or its response does not count towards the quorum. */
+  discard(): void {
+    this.#outstanding--;
+  }
+
+  /** `quorum`: R or W, at most the number of primaries. */
+  verdict(quorum: number): Verdict {
+    const { successes } = this;
+    const counted = this.#isSloppy ? successes : this.#regular;
+    if (counted < quorum) return counted + this.#outstanding < quorum ? QUORUM_FAILED : QUORUM_PENDING;
+    const wanted = quorum + this.#transitionalAwaited;
+    return successes >= wanted || successes + this.#outstanding < wanted ? QUORUM_MET : QUORUM_PENDING;
+  }
+}
