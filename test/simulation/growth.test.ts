@@ -1,0 +1,40 @@
+import test from 'ava';
+import { byMode } from '../run-mode.js';
+import { BUSY_MS } from './busy.js';
+import { simulateGrowth } from './growth.js';
+
+const SEEDS = Array.from({ length: byMode(1, 20) }, (_, index) => index + 1);
+/** Limits on the elements of one row, against collections of 3 to about 20 elements. */
+const NEVER_GROWS = 512;
+const ALREADY_LARGE = 1;
+const GROWS = 8;
+
+for (const [size, rowElementsMax] of Object.entries({ 'one row': NEVER_GROWS, 'many rows': ALREADY_LARGE })) {
+  test.serial(`collections of ${size} keep the acknowledged writes of both sides of a network partition`, async (t) => {
+    t.timeout(BUSY_MS);
+    for (const seed of SEEDS) {
+      const { violations, acknowledged } = await simulateGrowth({ seed, rowElementsMax });
+      t.deepEqual(violations, [], `seed ${seed}`);
+      t.true(acknowledged > 50, `seed ${seed}`);
+    }
+  });
+}
+
+// Known fault: growth gives every element a new dot, so an untouched element overrides the other side's update.
+test.serial.failing('collections that grow during a network partition keep every acknowledged write', async (t) => {
+  t.timeout(BUSY_MS);
+  for (const seed of SEEDS) {
+    const { violations, grown } = await simulateGrowth({ seed, rowElementsMax: GROWS });
+    t.deepEqual(violations, [], `seed ${seed}`);
+    t.true(grown > 0, `seed ${seed}`);
+  }
+});
+
+// Known fault: loading a large collection needs R primaries, and does not count fallbacks.
+test.serial.failing('a side with one replica and a fallback accepts additions to large collections', async (t) => {
+  t.timeout(BUSY_MS);
+  for (const seed of SEEDS) {
+    const { rejections } = await simulateGrowth({ seed, rowElementsMax: ALREADY_LARGE });
+    t.deepEqual(rejections, [], `seed ${seed}`);
+  }
+});
