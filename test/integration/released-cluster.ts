@@ -27,7 +27,7 @@ export function threeNodes(basePort: number): readonly ArchivedNode[] {
 }
 
 /** The path of an archive. */
-function archivePath(archive: string): string {
+export function archivePath(archive: string): string {
   return fileURLToPath(new URL(archive, RELEASED));
 }
 

@@ -1,0 +1,45 @@
+/** The data directories of release adab4175 (disk format 8) open without loss. `released/README.md` describes them. */
+import { execFileSync } from 'node:child_process';
+import test from 'ava';
+import { Redis } from 'ioredis';
+import { readContextReply } from '../../scripts/chaos/clients.js';
+import { archivePath, startReleased, threeNodes } from './released-cluster.js';
+
+const FORMAT_8 = { archive: 'format-8.tgz', secret: 'release-fixture-secret', nodes: threeNodes(8600) };
+const KEYSPACES = ['--keyspace', 'cart: reconcile=siblings', '--keyspace', 'bank: strict=yes'];
+const RECORDED_REPLY_COUNT = 25;
+
+type Command = readonly [name: string, ...args: (string | number)[]];
+
+test('a cluster of disk format 8 serves its data, function library and user through every node', async (t) => {
+  const recorded = recordedReplies();
+  t.is(recorded.length, RECORDED_REPLY_COUNT);
+  for (const { port } of await startReleased(t, FORMAT_8, KEYSPACES)) {
+    const client = new Redis(port, '127.0.0.1', { protocol: 2 });
+    t.teardown(() => client.disconnect());
+    for (const [command, expected] of recorded) {
+      t.deepEqual(await replyTo(client, command), expected, `${command.join(' ')} through port ${port}`);
+    }
+
+    const functions = [['name', 'twice', 'description', null, 'flags', []]];
+    const library = ['library_name', 'fixture', 'engine', 'LUA', 'functions', functions];
+    t.deepEqual(await client.call('FUNCTION', 'LIST'), [library]);
+
+    t.deepEqual(await client.call('ACL', 'USERS'), ['default', 'reader']);
+    await t.throwsAsync(client.auth('reader', 'wrong'), { message: /^WRONGPASS/ });
+    t.is(await client.auth('reader', 'reader-password'), 'OK');
+    t.is(await client.get('str:1'), 'value-1');
+    await t.throwsAsync(client.get('count'), { message: /^NOPERM/ });
+    await t.throwsAsync(client.set('str:1', 'changed'), { message: /^NOPERM/ });
+  }
+});
+
+function recordedReplies(): readonly (readonly [Command, unknown])[] {
+  return JSON.parse(execFileSync('tar', ['xzOf', archivePath(FORMAT_8.archive), 'replies.json'], { encoding: 'utf8' }));
+}
+
+/** The reply in the form of `replies.json`, which records a cart as its sorted siblings. */
+async function replyTo(client: Redis, [name, ...args]: Command): Promise<unknown> {
+  if (name !== 'get' || !String(args[0]).startsWith('cart:')) return client.call(name, ...args);
+  return readContextReply(await client.call(name, ...args, 'CONTEXT')).siblings.sort();
+}
