@@ -8,6 +8,7 @@ import { PEER_TIMEOUT_MS_MAX, SILENT_MAX_MS } from '../../cluster/wire/limits.js
 import { ask } from '../../scripts/processes/ask.js';
 import { joiningNode, localNode, localNodes, type NodePorts, startAll } from '../../scripts/processes/local-nodes.js';
 import { NodeProcess, type ProcessEnd } from '../../scripts/processes/node-process.js';
+import { NODE_PROGRAM } from '../../scripts/processes/node-start.js';
 import { freePorts } from '../../scripts/processes/ports.js';
 import { removeFolder } from '../../scripts/processes/remove-folder.js';
 import { within } from '../../scripts/processes/wait.js';
@@ -36,6 +37,8 @@ export interface ClusterWishes {
   readonly args?: readonly string[];
   /** Options of single nodes, which override those for every node. */
   readonly argsOf?: (index: number) => readonly string[];
+  /** The program of another build, which the initial nodes run until `upgrade`. */
+  readonly program?: string;
 }
 
 /** A cluster that is up. Its nodes can be killed and launched again; `close` leaves nothing behind. */
@@ -63,7 +66,10 @@ export class TestCluster {
     const ports = await portPairs(wishes.nodeCount ?? 3);
     const args = [...PATIENT, ...(wishes.args ?? [])];
     const argsOf = wishes.argsOf ?? (() => []);
-    const nodes = localNodes(folder, ports, args).map((node, index) => withArgs(node, argsOf(index)));
+    const { program = NODE_PROGRAM } = wishes;
+    const nodes = localNodes(folder, ports, args).map((node, index) =>
+      withProgram(withArgs(node, argsOf(index)), program),
+    );
     const [seed] = ports;
     assert(seed);
     const cluster = new TestCluster(folder, nodes, seed, args);
@@ -101,6 +107,12 @@ export class TestCluster {
     const end = await old.stop(STOP_MS, () => undefined);
     assert(end?.code === 0, `node ${old.port} did not stop in order:\n${old.logTail()}`);
     this.#nodes[index] = withArgs(old, args);
+    await this.revive(index);
+  }
+
+  /** Starts this build on the data directory of a node that was killed or stopped, and waits until all nodes are connected. */
+  async upgrade(index: number): Promise<void> {
+    this.#nodes[index] = withProgram(this.node(index), NODE_PROGRAM);
     await this.revive(index);
   }
 
@@ -173,6 +185,10 @@ function folderOf({ start: { args } }: NodeProcess): string {
 /** A node that is yet to be started, with further options: of an option that is given twice the later counts. */
 function withArgs({ start }: NodeProcess, args: readonly string[]): NodeProcess {
   return new NodeProcess({ ...start, args: [...start.args, ...args] });
+}
+
+function withProgram({ start }: NodeProcess, program: string): NodeProcess {
+  return new NodeProcess({ ...start, program });
 }
 
 /** Makes a folder of its own for a test, which has to remove it. */
