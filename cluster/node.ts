@@ -24,7 +24,6 @@ import type { Coordination } from './coordinator/coordination.js';
 import { InboundRequests } from './coordinator/inbound-requests.js';
 import { answerKeyCount, countKeys } from './coordinator/key-count.js';
 import { CatchUp } from './coordinator/leading/catch-up.js';
-import { answerEarlier } from './coordinator/leading/earlier-versions.js';
 import { KeyLines } from './coordinator/leading/key-lines.js';
 import { Leads } from './coordinator/leading/leads.js';
 import { answerOnBehalf, answerRelay, askAnyway } from './coordinator/leading/relay.js';
@@ -100,7 +99,6 @@ import { LinkWatch } from './wire/link-watch.js';
 import { Peer } from './wire/peer.js';
 import { PeerService } from './wire/peer-service.js';
 import { QUERY_KIND, Queries } from './wire/queries.js';
-import { knowsArrays } from './wire/versions.js';
 
 const OBJECTS_A_FRAME = 4;
 
@@ -345,7 +343,6 @@ export class ClusterNode {
       smallElementsMax: options.smallElementsMax ?? SMALL_ELEMENTS_MAX,
       openElementsMax: options.openElementsMax ?? Number.POSITIVE_INFINITY,
       remains: new Remains(),
-      isUpgraded: () => this.#upgrade.isOver,
       getLatency: this.#governor.watching(world.latencies.recorder('coordinator get')),
       putLatency: this.#governor.watching(world.latencies.recorder('coordinator put')),
       isMember: (actor) => this.#isMember(actor),
@@ -474,14 +471,10 @@ export class ClusterNode {
     queries.on(QUERY_KIND.reap, local.answer);
     queries.on(QUERY_KIND.makeSafe, this.#safeCopies.answer);
     queries.on(QUERY_KIND.nodeState, answerNodeState(partitionCount, this.settling.stateOf));
-    queries.on(
-      QUERY_KIND.pull,
-      answerPull(replica, keyspaces, partitionCount, this.transfer?.gave, (node, db) => databases.knownTo(node, db)),
-    );
+    queries.on(QUERY_KIND.pull, answerPull(replica, keyspaces, partitionCount, this.transfer?.gave));
     queries.on(QUERY_KIND.sameVersions, answerSameVersions(replica, partitionCount));
     this.#expiredKeys = new ExpiredKeys(world, this.peers, routes, keyspaces, membership.self.id);
     queries.on(QUERY_KIND.expired, this.#expiredKeys.answer);
-    queries.on(QUERY_KIND.standstill, answerEarlier(world, this.peers, this.#leads));
     queries.on(QUERY_KIND.leads, this.#leads.answer);
     queries.on(QUERY_KIND.onBehalf, answerOnBehalf(queries));
     const { process } = this.#coordination.forwarding;
@@ -571,11 +564,6 @@ export class ClusterNode {
   /** How many replicas hold what a session wrote last; see `heldWrites`. `isSafe`: on their disks. Never rejects. */
   heldWrites(session: Session, wait: Omit<HeldWait, 'makeSafe'>, isSafe: boolean): Promise<number | Failure> {
     return heldWrites(this.#coordination, session, { ...wait, makeSafe: isSafe ? this.#safeCopies.make : undefined });
-  }
-
-  /** Why no array may be made now; undefined: one may. */
-  hindranceToArrays(): string | undefined {
-    return this.#upgrade.hindrance(this.peers.values(), knowsArrays);
   }
 
   /** Whether this node was away, and may still lack writes that it missed. */

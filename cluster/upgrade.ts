@@ -4,7 +4,7 @@
  * | key    | value | |
  * |---|---|---|
  * | format | u16   | layout of the store, see `storage/layout.ts`. Versions that do not know it refuse the folder |
- * | spoken | u16   | the lowest version of the peer protocol that this node speaks; no row: VERSION_MIN |
+ * | spoken | u16   | the version of the peer protocol at which an upgrade last ended; no row: none has. No lower one is spoken |
  *
  * A new folder begins with the latest format. One that an older version has written keeps its number until the upgrade of the cluster is
  * over: until then the older version can go on with it.
@@ -14,7 +14,6 @@ import type { Log } from './ports/log.js';
 import { type Store, StoreError } from './ports/store.js';
 import { DISK_FORMAT, DISK_FORMAT_MIN, STORAGE_KIND, storageKey } from './storage/layout.js';
 import { readRow, writeRows } from './storage/store-calls.js';
-import type { Peer } from './wire/peer.js';
 import { VERSION_MAX, VERSION_MIN } from './wire/versions.js';
 
 const FORMAT_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'format');
@@ -24,13 +23,14 @@ export class Upgrade {
   readonly #store: Store;
   readonly #log: Log;
   readonly #versionMax: number;
-  #versionMin: number;
+  /** The row `spoken`, or 0. It may be below `VERSION_MIN`. */
+  #spoken: number;
 
-  private constructor(store: Store, log: Log, versionMin: number, versionMax: number) {
+  private constructor(store: Store, log: Log, spoken: number, versionMax: number) {
     this.#store = store;
     this.#log = log;
-    this.#versionMin = versionMin;
-    this.#versionMax = versionMax;
+    this.#spoken = spoken;
+    this.#versionMax = Math.max(versionMax, this.versionMin);
   }
 
   /**
@@ -39,30 +39,34 @@ export class Upgrade {
    */
   static async open(store: Store, log: Log, versionMax: number): Promise<Upgrade> {
     const rows = await Promise.all([readRow(store, FORMAT_KEY), readRow(store, SPOKEN_KEY)]);
-    const [format, spoken = VERSION_MIN] = rows.map((row) => row?.readUInt16LE(0));
+    const [format, spoken = 0] = rows.map((row) => row?.readUInt16LE(0));
     const fault = faultOf(format ?? DISK_FORMAT, spoken);
     if (fault !== undefined) throw new StoreError(fault);
     // Ahead of all other rows: no older version may take them for its own.
     if (format === undefined) await writeRows(store, [{ key: FORMAT_KEY, value: u16(DISK_FORMAT) }], false);
-    const asked = { asked: versionMax, spoken: Math.max(spoken, versionMax) };
-    if (versionMax < spoken)
-      log.warn(asked, 'protocol-version-max has no effect: no version that low is spoken any more');
-    else if (versionMax < VERSION_MAX) {
+    const upgrade = new Upgrade(store, log, spoken, versionMax);
+    const asked = { asked: versionMax, spoken: upgrade.#versionMax };
+    if (versionMax < upgrade.versionMin) {
+      log.warn(
+        asked,
+        'protocol-version-max has no effect: that version is no longer spoken, and the option does not keep a downgrade to it possible',
+      );
+    } else if (versionMax < VERSION_MAX) {
       log.warn(
         asked,
         'protocol-version-max keeps the upgrade of the cluster from its end: remove it once all nodes are upgraded',
       );
     }
-    return new Upgrade(store, log, spoken, versionMax);
+    return upgrade;
   }
 
   /** The lowest version of the peer protocol that this node speaks now. */
   get versionMin(): number {
-    return this.#versionMin;
+    return Math.max(this.#spoken, VERSION_MIN);
   }
 
   get isOver(): boolean {
-    return this.#versionMin === VERSION_MAX;
+    return this.#spoken === VERSION_MAX;
   }
 
   /** Ends the upgrade as soon as all other nodes can be reached and speak the latest version. */
@@ -77,24 +81,8 @@ export class Upgrade {
     look();
   }
 
-  /**
-   * What keeps clients from storing something that only some versions know; undefined: nothing. The upgrade to such a version must be over, so that
-   * no node goes back. A node that has joined since, and has not met all others, takes the word of those that it has met.
-   */
-  hindrance(peers: Iterable<Peer>, knows: (version: number) => boolean): string | undefined {
-    if (knows(this.#versionMin)) return undefined;
-    if (!knows(this.#versionMax)) return `this node has protocol-version-max ${this.#versionMax}`;
-    const all = [...peers];
-    const nameOf = ({ address }: Peer): string => `the node ${address.host}:${address.port}`;
-    const older = all.find((peer) => !knows(peer.version() ?? VERSION_MAX));
-    if (older !== undefined) return `${nameOf(older)} runs an older version`;
-    if (all.some((peer) => knows(peer.versionMin()))) return undefined;
-    const away = all.find((peer) => !peer.reachable());
-    return away && `${nameOf(away)} can't be reached, and may run an older version`;
-  }
-
   #end(): void {
-    this.#versionMin = VERSION_MAX;
+    this.#spoken = VERSION_MAX;
     const rows = [
       { key: FORMAT_KEY, value: u16(DISK_FORMAT) },
       { key: SPOKEN_KEY, value: u16(VERSION_MAX) },

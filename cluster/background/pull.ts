@@ -55,15 +55,13 @@ interface PullQuestion {
 }
 
 /**
- * Answers `QUERY_KIND.pull` from a replica that serves the partition. `gave` is called for every page. `isKnownTo`: whether a node can
- * take rows of this `db`; one that can't gets no page with them.
+ * Answers `QUERY_KIND.pull` from a replica that serves the partition. `gave` is called for every page.
  */
 export function answerPull(
   replica: Replica,
   keyspaces: Keyspaces,
   partitionCount: number,
   gave?: (to: NodeId, page: GivenPage) => void,
-  isKnownTo: (node: NodeId, db: number) => boolean = () => true,
 ): AnswerQuery {
   return (from, body, answer) => {
     const asked = readQuestion(body, partitionCount);
@@ -72,11 +70,7 @@ export function answerPull(
       return;
     }
     readPage(replica, keyspaces, asked).then(
-      ({ page, rows, isLast, lastDb }) => {
-        if (!isKnownTo(from, lastDb)) {
-          answer(Buffer.alloc(0));
-          return;
-        }
+      ({ page, rows, isLast }) => {
         gave?.(from, { partition: asked.partition, n: asked.n, rows, bytes: page.length, isLast });
         answer(page);
       },
@@ -121,12 +115,11 @@ async function readPage(
   replica: Replica,
   keyspaces: Keyspaces,
   { partition, after, n }: PullQuestion,
-): Promise<{ page: Buffer; rows: number; isLast: boolean; lastDb: number }> {
+): Promise<{ page: Buffer; rows: number; isLast: boolean }> {
   const writer = new FieldWriter();
   let rows = 0;
   let bytes = 0;
   let looked = 0;
-  let lastDb = 0;
   let end: KeyMark | undefined;
   await replica.scans.scanPartition(
     partition,
@@ -137,7 +130,6 @@ async function readPage(
           const length = objectLength(record);
           writer.u8(db).text(key).bytes(record.subarray(0, length));
           rows++;
-          lastDb = db;
           bytes += key.length + length;
         }
         looked++;
@@ -149,7 +141,7 @@ async function readPage(
     },
     after,
   );
-  return { page: Buffer.concat([headerOf(end, n), writer.finish()]), rows, isLast: end === undefined, lastDb };
+  return { page: Buffer.concat([headerOf(end, n), writer.finish()]), rows, isLast: end === undefined };
 }
 
 /**

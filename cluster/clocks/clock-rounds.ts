@@ -67,7 +67,6 @@ export class ClockRounds implements BackgroundTask {
   async #ask(peer: Peer): Promise<void> {
     const askedUs = this.#wall.monotonicUs();
     const answer = await ask(peer, QUERY_KIND.clock, encodeTime(this.#hybridClock));
-    // Nodes of earlier versions answer nothing.
     const told = typeof answer === 'string' ? undefined : decodeClocks(answer);
     if (told === undefined) return;
     this.#hybridClock.follow(told.us, told.leaps);

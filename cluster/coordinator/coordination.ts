@@ -23,7 +23,7 @@ export interface Forwarding {
 
 /** What every operation of a coordinator needs. There is one for each node. */
 export interface Coordination extends ReadDependencies, WriteDependencies {
-  readonly databases: Pick<Databases, 'stored' | 'missingAt' | 'unswept'>;
+  readonly databases: Pick<Databases, 'stored' | 'unswept'>;
   readonly keyLines: KeyLines;
   readonly leads: KnowsLeads;
   readonly road: AsksLeads;
@@ -42,6 +42,4 @@ export interface Coordination extends ReadDependencies, WriteDependencies {
   readonly openElementsMax: number;
   readonly turns: RunsTurns;
   readonly remains: Remains;
-  /** Whether the upgrade of the cluster is over: no node of an earlier release can come. */
-  isUpgraded(): boolean;
 }

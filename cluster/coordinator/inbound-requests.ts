@@ -23,7 +23,6 @@ import type { KeysExpected } from '../wire/messages.js';
 import type { Inbound, PeerRequests } from '../wire/peer-service.js';
 import type { Queries } from '../wire/queries.js';
 import { QuietLog } from '../wire/quiet-log.js';
-import { knowsLeads } from '../wire/versions.js';
 import {
   bareReply,
   boundsFault,
@@ -32,7 +31,6 @@ import {
   encodeReply,
   type ForwardedReply,
   type ForwardedRequest,
-  KIND_INCREMENTS,
 } from './asking/forwarded.js';
 import { ANSWERS_MEMORY_BYTES } from './collections/limits.js';
 import { acceptsForwarded, coordinate, isLead } from './coordinate.js';
@@ -135,8 +133,7 @@ export class InboundRequests implements PeerRequests {
   }
 
   forward(from: Inbound, requestId: number, body: Buffer): void {
-    if (body[STAMP_BYTES] === KIND_INCREMENTS) from.decline(requestId);
-    else this.#take(from, requestId, 1, body, (rest, partitionCount) => [decodeRequest(rest, partitionCount)]);
+    this.#take(from, requestId, 1, body, (rest, partitionCount) => [decodeRequest(rest, partitionCount)]);
   }
 
   forwardTogether(from: Inbound, firstId: number, count: number, body: Buffer): void {
@@ -185,9 +182,8 @@ export class InboundRequests implements PeerRequests {
       return;
     }
     const answer = (reply: ForwardedReply): void => {
-      const told = reply.isWritten === true && !knowsLeads(from.version) ? { ...reply, isWritten: false } : reply;
       if (reply.failure === NOT_LEAD) from.decline(requestId);
-      else from.replyForward(requestId, encodeReply(told, REPLY_MEMORY));
+      else from.replyForward(requestId, encodeReply(reply, REPLY_MEMORY));
     };
     if (node.strict.covers(request.address)) {
       answer(bareReply(IS_STRICT));
@@ -199,9 +195,8 @@ export class InboundRequests implements PeerRequests {
       return;
     }
     // The two nodes disagree about the ring or about who can be reached. The sender will hear who leads the key, or knows another node that can
-    // coordinate. One of an earlier version does not hear it.
-    if (request.kind === 'modify' && !knowsLeads(from.version)) node.road.handOn(request, answer);
-    else from.decline(requestId);
+    // coordinate.
+    from.decline(requestId);
   }
 
   #refuse(from: Inbound, requestId: number, reason: string): void {

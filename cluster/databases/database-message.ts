@@ -10,7 +10,7 @@
  *   row        state | swept u64, by stored database, 16 times | rest | swept u64, 112 times
  * ```
  *
- * Before version 6 of the peer protocol there were 16 databases, and no rest. Readers pass over what follows.
+ * A row in a data directory of format 7 may end before the rest. Readers skip trailing bytes.
  */
 
 import { DB_COUNT } from '../ring/address.js';
@@ -29,9 +29,8 @@ const UNMOVED: readonly number[] = Array.from({ length: REST_COUNT }, (_, at) =>
 export const AT_ONCE = 0;
 export const ONCE_STORED = 1;
 
-/** What the one that was asked has done: taken the state; refused it, as nodes of version 5 do with a time that is too far ahead; not been able to store it. */
+/** The verdict: the state was accepted, or could not be stored. Append-only. Retired: 1. */
 export const TAKEN = 0;
-export const TOO_FAR_AHEAD = 1;
 export const NOT_STORED = 2;
 
 export interface DatabaseQuestion {

@@ -15,8 +15,6 @@ import { KeptRow } from '../storage/kept-row.js';
 import { COUNTERS_PER_MS, type HybridClock } from '../version/hybrid-clock.js';
 import type { Peer } from '../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
-import { QuietLog } from '../wire/quiet-log.js';
-import { knowsDatabase, VERSION_MAX } from '../wire/versions.js';
 import {
   AT_ONCE,
   type DatabaseAnswer,
@@ -28,7 +26,6 @@ import {
   NOT_STORED,
   ONCE_STORED,
   TAKEN,
-  TOO_FAR_AHEAD,
 } from './database-message.js';
 import { DATABASE_ROW } from './database-row.js';
 import {
@@ -77,12 +74,10 @@ export class Databases {
   #flushedHere: () => void = () => undefined;
   #changed: () => void = () => undefined;
   #stopped = false;
-  readonly #quietLog: QuietLog;
 
   /** `kept`: what the store of this node had. Its flushes are valid from now on. */
   constructor(parts: DatabasesParts, kept: KeptDatabases) {
     this.#parts = parts;
-    this.#quietLog = new QuietLog(parts.world.clock, parts.world.log);
     this.#state = kept.state;
     this.#stored = kept.state;
     this.#swept = kept.swept;
@@ -118,23 +113,6 @@ export class Databases {
   /** Calls `callback` when databases have been flushed or swapped here. */
   onChange(callback: () => void): void {
     this.#changed = callback;
-  }
-
-  /** A node whose version does not have this stored database, or elements in one. Undefined: there is none, as far as this node knows. */
-  missingAt(db: number): string | undefined {
-    for (const peer of this.#parts.peers.values()) {
-      if (!knows(peer, db)) return nameOf(peer);
-    }
-    return undefined;
-  }
-
-  /** Whether a node can be given rows of this database, or of the elements of one. The log says if not. */
-  knownTo(node: NodeId, db: number): boolean {
-    const peer = this.#parts.peers.get(node);
-    if (peer === undefined || knows(peer, db)) return true;
-    const reason = 'its version has no such rows';
-    this.#quietLog.warn(node, { peer: nameOf(peer), db, reason }, 'a partition can not be given to a node');
-    return false;
   }
 
   /** The databases that still have to be swept here, and whose flush is on disk. */
@@ -318,17 +296,12 @@ export class Databases {
   }
 }
 
-function knows(peer: Peer, db: number): boolean {
-  return knowsDatabase(peer.version() ?? VERSION_MAX, db);
-}
-
 function nameOf({ address }: Peer): string {
   return `${address.host}:${address.port}`;
 }
 
 function reasonOf(told: Exclude<Told, 'unreachable'>): string {
-  if (typeof told === 'string') return 'it has too much to do';
-  return told.verdict === TOO_FAR_AHEAD ? 'its clock is too far behind' : 'its store failed';
+  return typeof told === 'string' ? 'it has too much to do' : 'its store failed';
 }
 
 /** The databases that were swapped: `3:5` means that number 3 is the stored database 5. */

@@ -181,7 +181,6 @@ export class Messages {
   }
 
   async #greet(neighbour: Neighbour): Promise<void> {
-    if (!neighbour.takesMessages) return;
     const answer = await ask(neighbour.peer, QUERY_KIND.messages, GREETING);
     if (typeof answer !== 'string' && answer.length === 4) neighbour.linkedTo(readU32(answer, 0));
     else if (neighbour.peer.reachable()) {

@@ -9,7 +9,6 @@
  */
 import type { Timers } from '../ports/timers.js';
 import type { Peer } from '../wire/peer.js';
-import { takesMessages, VERSION_MIN } from '../wire/versions.js';
 import type { Told } from './message.js';
 import { Outbox } from './outbox.js';
 import { type ChannelKind, type Compile, TopicCounts } from './topics.js';
@@ -36,11 +35,6 @@ export class Neighbour {
     this.topics = new TopicCounts(compile);
   }
 
-  /** Whether it can take part. A node of an older release can't. */
-  get takesMessages(): boolean {
-    return takesMessages(this.peer.version() ?? VERSION_MIN);
-  }
-
   /** The node has answered a greeting; undefined: its link is lost. */
   linkedTo(process: number | undefined): void {
     this.#process = process;
@@ -60,7 +54,7 @@ export class Neighbour {
   publish(kind: ChannelKind, channel: string, message: Buffer): number {
     const receivers = this.topics.receivers(kind, channel);
     const isSure = this.#isWhole && this.#process === this.#toldBy;
-    if (isSure ? receivers > 0 : this.takesMessages) this.outbox.add(kind, channel, message);
+    if (!isSure || receivers > 0) this.outbox.add(kind, channel, message);
     return this.peer.reachable() ? receivers : 0;
   }
 }

@@ -3,7 +3,6 @@ import { ask, type CallFault } from '../background/peer-calls.js';
 import type { Timers } from '../ports/timers.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';
-import { takesMessages, VERSION_MIN } from '../wire/versions.js';
 import { TELL_AGAIN_MS, TOLD_BYTES } from './limits.js';
 import { encodeTold, type Part } from './message.js';
 import type { TopicCount } from './topics.js';
@@ -50,7 +49,6 @@ export class Telling {
 
   /** The peer can be reached, and knows nothing yet. */
   async tellAll(peer: Peer): Promise<void> {
-    if (!takesMessages(peer.version() ?? VERSION_MIN)) return;
     const telling = Symbol();
     this.#told.set(peer, telling);
     const tell = async (part: Part, topics: readonly TopicCount[]): Promise<boolean> => {

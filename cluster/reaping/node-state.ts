@@ -5,7 +5,7 @@
  * ```
  *   question:  kind u8
  *   answer:    born u64 | for each partition: away from u64, serves since u64 (0: it does not)
- *              | for each partition: forgot u64                                     earlier versions do not tell that
+ *              | for each partition: forgot u64
  * ```
  */
 
@@ -23,8 +23,8 @@ export interface NodeState {
   readonly awayFromMs: number;
   /** Since when it has been back with a valid copy. Undefined: it is not yet. */
   readonly servesSinceMs: number | undefined;
-  /** When it last forgot deletions; 0: never. Undefined: it is of a version that does not tell. */
-  readonly forgotMs: number | undefined;
+  /** When it last forgot deletions; 0: never. */
+  readonly forgotMs: number;
 }
 
 const HEADER_BYTES = 8;
@@ -36,7 +36,7 @@ export function answerNodeState(partitionCount: number, stateOf: (partition: Par
   return (_from, _body, answer) => {
     const reply = Buffer.alloc(HEADER_BYTES + partitionCount * (ENTRY_BYTES + FORGOT_BYTES));
     for (let partition = 0; partition < partitionCount; partition++) {
-      const { bornMs, awayFromMs, servesSinceMs = 0, forgotMs = 0 } = stateOf(partition as Partition);
+      const { bornMs, awayFromMs, servesSinceMs = 0, forgotMs } = stateOf(partition as Partition);
       writeU64(reply, 0, bornMs);
       writeU64(reply, HEADER_BYTES + partition * ENTRY_BYTES, awayFromMs);
       writeU64(reply, HEADER_BYTES + partition * ENTRY_BYTES + 8, servesSinceMs);
@@ -49,15 +49,14 @@ export function answerNodeState(partitionCount: number, stateOf: (partition: Par
 /** The part of an answer that is about one partition. Undefined if the answer is invalid. */
 export function readNodeState(answer: Buffer, partition: Partition, partitionCount: number): NodeState | undefined {
   const forgotAt = HEADER_BYTES + partitionCount * ENTRY_BYTES;
-  if (answer.length < forgotAt) return undefined;
+  if (answer.length < forgotAt + partitionCount * FORGOT_BYTES) return undefined;
   const at = HEADER_BYTES + partition * ENTRY_BYTES;
   const servesSinceMs = readU64(answer, at + 8);
-  const tells = answer.length >= forgotAt + partitionCount * FORGOT_BYTES;
   return {
     bornMs: readU64(answer, 0),
     awayFromMs: readU64(answer, at),
     servesSinceMs: servesSinceMs === 0 ? undefined : servesSinceMs,
-    forgotMs: tells ? readU64(answer, forgotAt + partition * FORGOT_BYTES) : undefined,
+    forgotMs: readU64(answer, forgotAt + partition * FORGOT_BYTES),
   };
 }
 
@@ -107,10 +106,9 @@ export function judge(
     if (state.bornMs > sinceMs) continue;
     const ms = servedMs(state, sinceMs, clock);
     const { forgotMs, servesSinceMs } = state;
-    // One that does not tell can have forgotten something if it has served for as long as deletions are remembered.
-    const mayLack = forgotMs === undefined ? ms >= graceMs : clock.spanMs(sinceMs, forgotMs) > signsLostMs(graceMs);
+    const mayLack = clock.spanMs(sinceMs, forgotMs) > signsLostMs(graceMs);
     if (!mayLack) {
-      if (forgotMs !== undefined) sure++;
+      sure++;
     } else if (servesSinceMs === undefined) {
       mustWait = true;
     } else if (ms > longestMs) {

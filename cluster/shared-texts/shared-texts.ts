@@ -171,9 +171,7 @@ export class SharedTexts {
 
   async #tell(peer: Peer, part: TextState): Promise<Failure | undefined> {
     const answer = await this.#ask(peer, { kind: 'news', part });
-    // A node of a version that does not share these answers with nothing, and learns of them with its next version.
-    if (answer === 'unreachable' || answer.length === 0 || (answer !== 'refused' && answer[0] === ON_DISK))
-      return undefined;
+    if (answer === 'unreachable' || (answer !== 'refused' && answer[0] === ON_DISK)) return undefined;
     const { host, port } = peer.address;
     const reason = answer === 'refused' ? 'it has too much to do' : 'its store failed';
     return { code: 'OutcomeUnknown', reason: `${host}:${port} has yet to take it: ${reason}` };

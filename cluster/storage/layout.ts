@@ -58,7 +58,7 @@ export type StorageKind = (typeof STORAGE_KIND)[keyof typeof STORAGE_KIND];
 const STORAGE_KEY_HEADER_BYTES = 4;
 /** The number of a row that the journal shows first where the store has lost what it was given last; all others are above it. */
 export const LOSS_ROW = 0;
-/** The stored databases that every version of the peer protocol knows, and each row that names all databases: see `databases/database-message.ts`. */
+/** The stored databases that come first in each message and row that lists all databases: see `databases/database-message.ts`. */
 export const FIRST_DB_COUNT = 16;
 
 /** The byte `db` of a key is below that: stored databases, then the elements of each (`Address`). */

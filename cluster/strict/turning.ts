@@ -153,7 +153,7 @@ export class Turning implements Founding {
     }
     if (absent !== undefined) {
       await this.parts.texts.hearAll();
-      return `${this.#nameOf(absent)} is away, has not heard of it yet, or is of an earlier release`;
+      return `${this.#nameOf(absent)} is down, or has not received the change yet`;
     }
     const steps = Math.min(...Array.from(all.values(), (told) => told?.steps ?? 0));
     if (steps === STEPS.length) {

@@ -197,8 +197,7 @@ export class Waiting {
       if (kind === 'enter') own.places = own.addresses();
       for (const address of own.places) {
         const lead = leadOf(this.#node, address);
-        // A node of the first release knows no collections either.
-        if (lead === undefined || lead.peer?.knowsWaiting() === false) continue;
+        if (lead === undefined) continue;
         const places = byLead.get(lead.peer) ?? [];
         byLead.set(lead.peer, places);
         places.push({ id, type, address, ...(group !== undefined && { group }) });

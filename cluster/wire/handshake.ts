@@ -20,14 +20,20 @@ import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 import type { NodeId } from '../ring/ring.js';
 import { ACTOR_BYTES, type ActorId, readActor } from '../version/actor.js';
 import { CHALLENGE, type ClosingReason, HELLO, messageName, PROOF, READY } from './messages.js';
+import { unsupportedVersion, VERSION_MIN } from './versions.js';
 
 export const NONCE_BYTES = 32;
 const GREETING_BYTES = 96;
 
 // The line feed at the end reveals streams that were treated as text.
 const MAGIC = Buffer.from('CTWHEEL\n', 'latin1');
-/** Nodes of version 5 send PUT_HINTED only to those that say so. */
-const TAKES_HINTED_PUTS = 1;
+/** Bit 0 is retired. It is always set, and no bit is read. */
+const FEATURES = 1;
+/**
+ * The lowest version that a HELLO names, whatever the dialler speaks. An unsupported listener then answers with its own greeting instead
+ * of closing the link, so the dialler learns its version and can send it the reason. The dialler checks the answer against its real range.
+ */
+const HELLO_VERSION_MIN = 5;
 const MAC_LABEL = 'cartwheel peer handshake\n';
 const MAC_BYTES = 32;
 const CLUSTER_ID_BYTES = 16;
@@ -59,8 +65,6 @@ export interface PeerIdentity {
   readonly actor: ActorId;
   /** The highest version that both sides speak. */
   readonly version: number;
-  /** The lowest that the other side speaks. */
-  readonly versionMin: number;
 }
 
 /** What to do after a frame of the handshake. */
@@ -95,7 +99,7 @@ export class DiallingHandshake {
     nonce: Buffer,
     private readonly expected: NodeId | undefined,
   ) {
-    this.greeting = encodeGreeting(party, nonce);
+    this.greeting = encodeGreeting({ ...party, versionMin: Math.min(party.versionMin, HELLO_VERSION_MIN) }, nonce);
   }
 
   /** The body of the HELLO. */
@@ -162,7 +166,7 @@ function encodeGreeting(party: Party, nonce: Buffer): Buffer {
   MAGIC.copy(bytes, 0);
   bytes.writeUInt16LE(party.versionMin, 8);
   bytes.writeUInt16LE(party.versionMax, 10);
-  bytes.writeUInt32LE(TAKES_HINTED_PUTS, 12);
+  bytes.writeUInt32LE(FEATURES, 12);
   bytes.writeUInt32LE(party.partitionCount, 16);
   clusterId(party.clusterName).copy(bytes, CLUSTER_ID_AT);
   bytes.write(party.nodeId, NODE_ID_AT, NODE_ID_BYTES, 'hex');
@@ -186,6 +190,7 @@ function readGreeting(party: Party, body: Buffer): Greeting | (HandshakeStep & {
   const versionMax = bytes.readUInt16LE(10);
   const version = Math.min(versionMax, party.versionMax);
   if (version < versionMin || version < party.versionMin) {
+    if (versionMax < VERSION_MIN) return refuse('version', unsupportedVersion(versionMax));
     const [theirs, ours] = [`${versionMin} to ${versionMax}`, `${party.versionMin} to ${party.versionMax}`];
     return refuse('version', `no common protocol version: one side speaks ${theirs}, the other ${ours}`);
   }
@@ -198,7 +203,7 @@ function readGreeting(party: Party, body: Buffer): Greeting | (HandshakeStep & {
   }
   const nodeId = bytes.toString('hex', NODE_ID_AT, NODE_ID_AT + NODE_ID_BYTES) as NodeId;
   if (nodeId === party.nodeId) return refuse('self', `both sides are node ${nodeId}`);
-  return { bytes, identity: { nodeId, actor: readActor(bytes, ACTOR_AT), version, versionMin } };
+  return { bytes, identity: { nodeId, actor: readActor(bytes, ACTOR_AT), version } };
 }
 
 /** A process has only one cluster, so its id is not hashed again for each link. */

@@ -59,7 +59,6 @@ import {
   TOGETHER_COUNT_BYTES,
 } from './messages.js';
 import { expectRowKeys, RowGroupFields } from './row-group.js';
-import { VERSION_MIN } from './versions.js';
 import { hearNews, partyOf, type WireOptions } from './wire-options.js';
 
 /** The reason for a link that was closed to make room. The other end may be a good node, and will dial again. */
@@ -68,8 +67,6 @@ export const TOO_MANY_HANDSHAKES = 'too many handshakes at once';
 /** Where a request came from, and where the reply goes. Replies to a closed link are ignored. */
 export interface Inbound {
   readonly peerId: NodeId;
-  /** The version of the protocol that this link speaks. */
-  readonly version: number;
   readonly remoteAddress: string;
   replyPut(requestId: number, status: number): void;
   /** `object[0 .. objectLength)` is copied. Undefined, with `same` false: nothing is held. */
@@ -172,10 +169,6 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   get peerId(): NodeId {
     if (this.identity === undefined) throw new Error('a link has no peer before its handshake');
     return this.identity.nodeId;
-  }
-
-  get version(): number {
-    return this.identity?.version ?? VERSION_MIN;
   }
 
   opened(): void {

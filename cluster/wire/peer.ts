@@ -10,7 +10,6 @@ import type { World } from '../ports/world.js';
 import { type Address, NO_ADDRESS } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { lifeOf } from '../version/actor.js';
-import type { CollectionType } from '../version/collection.js';
 import type { RowGroup } from '../version/row-group.js';
 import { FRAME_HEADER_BYTES } from './frames.js';
 import type { PeerIdentity } from './handshake.js';
@@ -46,16 +45,6 @@ import { Redial } from './redial.js';
 import { RequestTable } from './request-table.js';
 import { RoundTrips } from './round-trips.js';
 import { appendPutTogether, rowGroupBytes } from './row-group.js';
-import {
-  comparesPuts,
-  comparesVersions,
-  knowsDatabase,
-  knowsRuns,
-  knowsWaiting,
-  putsTogether,
-  takesTransactions,
-  VERSION_MIN,
-} from './versions.js';
 import type { WireOptions } from './wire-options.js';
 
 /**
@@ -157,40 +146,6 @@ export class Peer implements ConnectionOwner, WatchedLink {
     return this.identity?.version;
   }
 
-  /** The lowest version that it spoke when the last link began. */
-  versionMin(): number {
-    return this.identity?.versionMin ?? VERSION_MIN;
-  }
-
-  /** Whether `put` may ask the peer to compare. */
-  comparesPuts(): boolean {
-    return comparesPuts(this.identity?.version ?? VERSION_MIN);
-  }
-
-  /** Whether it says whether it holds the same versions of several keys. */
-  comparesVersions(): boolean {
-    return comparesVersions(this.identity?.version ?? VERSION_MIN);
-  }
-
-  takesTransactions(): boolean {
-    return takesTransactions(this.identity?.version ?? VERSION_MIN);
-  }
-
-  /** Whether it keeps lines of those who wait for something. */
-  knowsWaiting(): boolean {
-    return knowsWaiting(this.identity?.version ?? VERSION_MIN);
-  }
-
-  /** Whether it takes `putTogether`. */
-  putsTogether(): boolean {
-    return putsTogether(this.identity?.version ?? VERSION_MIN);
-  }
-
-  /** Whether it knows rows that several elements of such a collection share. */
-  knowsRuns(type: CollectionType): boolean {
-    return knowsRuns(this.identity?.version ?? VERSION_MIN, type);
-  }
-
   /** Requests that wait for their reply. */
   outstanding(): number {
     return this.table.count;
@@ -234,8 +189,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
   /**
    * Asks the peer to merge `object[0 .. objectLength)`. The bytes are copied. `durability`: what the peer must do
    * before it answers. If the peer can't be reached, or the request can't be sent, `handler.failed` is called before
-   * this returns. That is so for all requests. `compares`: the peer also says whether it holds more than that; it must
-   * be one that `comparesPuts`.
+   * this returns. That is so for all requests. `compares`: the peer also says whether it holds more than that.
    */
   put(
     handler: ReplyHandler,
@@ -289,7 +243,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
 
   /**
    * As `put`, for the objects of several keys: the peer writes all of them in one step, or none. `target`: it stands in for
-   * that node, as with `putHinted`. It must be a peer that `putsTogether`.
+   * that node, as with `putHinted`.
    */
   putTogether(handler: ReplyHandler, target: NodeId | undefined, rows: RowGroup, durability: number): void {
     const bodyBytes = rowGroupBytes(rows);
@@ -319,7 +273,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
     this.sendWhole(handler, FORWARD, body);
   }
 
-  /** As `forward`, for several operations in one frame. Each is a request of its own, with its handler. The peer must be one that `knowsLeads`. */
+  /** As `forward`, for several operations in one frame. Each is a request of its own, with its handler. */
   forwardTogether(handlers: readonly ReplyHandler[], body: Buffer): void {
     const connection = this.ready;
     const fits = body.length + TOGETHER_COUNT_BYTES + FRAME_HEADER_BYTES <= this.options.frameBytesMax;
@@ -469,10 +423,6 @@ export class Peer implements ConnectionOwner, WatchedLink {
     const isTooLong = bodyBytes + FRAME_HEADER_BYTES > this.options.frameBytesMax;
     if (isTooLong || keyFault(address.db, address.key.length) !== undefined) {
       this.world.log.warn({ peer: this.addressText(), bodyBytes }, 'a request is too long for a frame');
-      handler.failed(this, 'refused');
-      return undefined;
-    }
-    if (!knowsDatabase(this.identity?.version ?? VERSION_MIN, address.db)) {
       handler.failed(this, 'refused');
       return undefined;
     }

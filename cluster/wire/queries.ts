@@ -1,7 +1,7 @@
 /** What one node can ask another about itself: a QUERY whose first byte is the kind, and a FORWARD_REPLY to it. */
 import type { NodeId } from '../ring/ring.js';
 
-/** The first byte of a question. Append-only: a number is never given another meaning. 11 was a walk in the order of longer hashes. */
+/** The first byte of a question. Append-only: a number is never given another meaning. Retired: 11 and 24. */
 export const QUERY_KIND = {
   countKeys: 1,
   treeNodes: 2,
@@ -25,7 +25,6 @@ export const QUERY_KIND = {
   messages: 21,
   written: 22,
   sameVersions: 23,
-  standstill: 24,
   expired: 25,
   users: 26,
   leads: 27,

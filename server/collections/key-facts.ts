@@ -2,7 +2,7 @@
  * What a node that runs a command on a key can tell about the key beside the reply. It stands behind the reply, for whoever asks:
  *
  * ```
- *   request: … | 1                  a node that does not know this byte leaves it unread
+ *   request: … | 1
  *   answer:  reply | facts u8       with TOLD, so that it is not the end of a line, with which each reply ends
  * ```
  */
@@ -29,7 +29,7 @@ export function askingFacts(request: Buffer): Buffer {
   return Buffer.concat([request, ASKED]);
 }
 
-/** The reply, and the facts behind it; 0: there are none, because it is an error, or its node does not know the question. */
+/** The reply, and the facts behind it; 0: there are none, because it is an error. */
 export function partsOf(answer: Buffer): { readonly reply: Buffer; readonly facts: number } {
   const last = answer.at(-1) ?? 0;
   return (last & TOLD) === 0 ? { reply: answer, facts: 0 } : { reply: answer.subarray(0, -1), facts: last };

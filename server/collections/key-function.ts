@@ -30,7 +30,7 @@ const WORDS_MAX = 2 ** 21;
 const WORD_SHOWN_MAX = 32;
 /**
  * Not the name of a command. Its answer is the encoded collection. The next word, if there is one, is how many bytes that may have: the answer is
- * empty if it has more. With one more word the answer is that of `dumpOpen`, unless the node is of an earlier release. It is an error reply if this node does not have all elements.
+ * empty if it has more. With one more word the answer is that of `dumpOpen`. It is an error reply if this node does not have all elements.
  */
 export const ALL_ELEMENTS = '';
 

@@ -6,7 +6,7 @@
  * ```
  *
  * After `XNACK` nobody has it. Then the consumer has no name, and a number that rises with each entry that is released stands in place of the
- * time. An older node takes it for an entry that was given to a consumer without a name in 1970, so there too anybody can claim it.
+ * time.
  */
 import type { Ranked } from './ranked.js';
 

@@ -1,6 +1,6 @@
 /**
  * What producers have added to a stream lately, so that `XADD` with `IDMP` adds nothing twice. Each entry that was added so has an element of its
- * own, and one has the settings of `XCFGSET` (`stream-parts.ts`). Nodes of older versions keep these elements as they are.
+ * own, and one has the settings of `XCFGSET` (`stream-parts.ts`).
  */
 import { LOWEST_ID } from './stream-id.js';
 import { groupPart, PART, type StreamParts, splitGroupPart } from './stream-parts.js';

@@ -7,7 +7,7 @@
  */
 import { type CollectionType, type Element, encodeCollection } from '../../cluster/version/collection.js';
 
-/** In place of the name of a command. A node of an older version answers with an error. */
+/** In place of the name of a command. */
 export const SAMPLE = Buffer.from(' sample');
 
 /** As that. Its answer is the reply with a counter above those of all writes of the key so far, and below those of all later ones. */

@@ -102,7 +102,7 @@ export class Group {
       return;
     }
     const seenMs = Number(value.readBigUInt64BE(0));
-    // An older node does not tell when it was active.
+    // A consumer that an older release stored has no active time.
     const activeMs = value.length < CONSUMER_BYTES ? seenMs : Number(value.readBigUInt64BE(8));
     this.#consumer(name, seenMs).activeMs = activeMs;
   }

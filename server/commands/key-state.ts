@@ -46,7 +46,6 @@ export function markKey(
     if (failure !== undefined || object === undefined || newestKind(object) !== LARGE) return done(failure, { state });
     const answered: CommandDone = (failed, reply) => {
       const [, counter] = /^:(\d+)/.exec(reply?.toString('latin1') ?? '') ?? [];
-      // A lead of an older version tells none.
       done(failed, { state, moment: counter === undefined ? server.node.hybridClock.next() : Number(counter) });
     };
     keys.command(address, encodeRequest([MOMENT], 2), answered, { isNext: true, isShared: false });

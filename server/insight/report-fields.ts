@@ -4,7 +4,7 @@
  */
 
 export interface Report {
-  /** The nodes that did not answer in about a second: dead, or of an older version. */
+  /** The nodes that did not answer in about a second. */
   readonly silent: readonly string[];
 }
 

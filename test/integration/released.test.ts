@@ -98,9 +98,9 @@ test.serial(
   async (t) => {
     const [node] = await start(t, FIRST, [...SIBLINGS, '--protocol-version-max', '1']);
     const lines = () => logLines(node?.start.logPath ?? '');
-    t.true(lines().some(({ asked, spoken }) => asked === 1 && spoken === 5));
-    const hasLink = () => lines().some(({ msg, version }) => msg === 'the peer is reachable' && version === 5);
-    await waitUntil('a link of version 5 stands', READY_MS, () => hasLink() || 'none does');
+    t.true(lines().some(({ asked, spoken }) => asked === 1 && spoken === 11));
+    const hasLink = () => lines().some(({ msg, version }) => msg === 'the peer is reachable' && version === 11);
+    await waitUntil('a link of version 11 is established', READY_MS, () => hasLink() || 'none does');
   },
 );
 

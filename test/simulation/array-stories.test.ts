@@ -1,4 +1,4 @@
-/** Staged: arrays, small and large, on two sides of a cut, and beside nodes that do not know them. */
+/** Staged: arrays, small and large, on two sides of a cut. */
 import test from 'ava';
 import { BUSY_MS } from './busy.js';
 import { ROW } from './small-cluster.js';
@@ -7,7 +7,6 @@ import { Story } from './story.js';
 const SECOND_MS = 1_000;
 const LONG_MS = 15_000;
 const FAR = '18446744073709551614';
-const WITHOUT_ARRAYS = 10;
 /** A node that sees no other one goes on too. */
 const EACH_ALONE = { ...ROW, r: 1, w: 1 };
 
@@ -62,26 +61,3 @@ for (const [size, count] of Object.entries({ small: 6, large: 700 })) {
     t.is(await story.run(lead, 'del', key), ':0');
   });
 }
-
-test.serial('no array may be made until the upgrade is over, and then also while a node is down', async (t) => {
-  t.timeout(BUSY_MS);
-  const story = await Story.begin(undefined, 3, { protocolVersionMax: WITHOUT_ARRAYS });
-  const [first, second, last] = [story.node(1), story.node(2), story.node(3)];
-  t.is(first.node?.hindranceToArrays(), 'this node has protocol-version-max 10');
-  await story.upgrade(first);
-  await story.upgrade(second);
-  t.regex(first.node?.hindranceToArrays() ?? '', new RegExp(`^the node ${last.host}:\\d+ runs an older version$`));
-  last.crash('process');
-  first.crash('process');
-  first.start();
-  await story.pass(LONG_MS);
-  t.regex(first.node?.hindranceToArrays() ?? '', /can't be reached, and may run an older version$/);
-  await story.upgrade(last);
-  for (const { node } of story.machines) t.is(node?.hindranceToArrays(), undefined);
-  // The first has an empty disk, and never meets the last.
-  last.crash('process');
-  await story.emptyDisk(first, SECOND_MS);
-  await story.pass(LONG_MS);
-  t.truthy(first.node);
-  for (const { node } of [first, second]) t.is(node?.hindranceToArrays(), undefined);
-});

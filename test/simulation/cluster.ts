@@ -51,7 +51,6 @@ export interface ClusterOptions {
   readonly hasCollections?: boolean;
   /** As for a node. */
   readonly smallElementsMax?: number | undefined;
-  readonly protocolVersionMax?: number | undefined;
   /** How long a holder that retires waits until all have heard who holds what now. */
   readonly retireAfterMs: number;
 }
@@ -221,7 +220,6 @@ export class Cluster {
       flushPeriodMs,
       retireAfterMs,
       smallElementsMax,
-      protocolVersionMax = VERSION_MAX,
     } = this.#options;
     return {
       membership,
@@ -231,7 +229,7 @@ export class Cluster {
       keyspaces,
       valueBytesMax: 2 ** 20,
       requestTimeoutMs,
-      protocolVersionMax,
+      protocolVersionMax: VERSION_MAX,
       clockDriftMaxMs: times.clockDriftMaxMs,
       clockEntriesMax,
       memoryBytesMax,

@@ -5,9 +5,7 @@ import { OPENED_AT_ONCE } from '../../cluster/coordinator/collections/limits.js'
 import { BUFFER } from '../../cluster/replica/replica.js';
 import { encodeObject } from '../../cluster/version/codec.js';
 import { newestDot } from '../../cluster/version/encoded.js';
-import { VERSION_MAX, VERSION_MIN } from '../../cluster/wire/versions.js';
 import { BUSY_MS } from './busy.js';
-import { runCommand } from './command.js';
 import { readsOf } from './element-reads.js';
 import { STRICT_ROW } from './small-cluster.js';
 import { Story } from './story.js';
@@ -476,39 +474,6 @@ test.serial('a flush takes a collection that is becoming large just now', async 
   t.false(story.holds(lead, key));
   t.is(await story.run(second, 'scard', key), ':0');
 });
-
-test.serial(
-  'collections are refused while a node of the released version is there, also in transactions',
-  async (t) => {
-    t.timeout(BUSY_MS);
-    const story = await Story.begin(undefined, undefined, { protocolVersionMax: VERSION_MAX - 1 });
-    const [key, lead, second, old] = story.key();
-    const startWith = async (protocolVersionMax: number): Promise<void> => {
-      old.crash('process');
-      old.options = { ...old.options, protocolVersionMax };
-      old.start();
-      await story.pass(GONE_MS);
-    };
-    const addInTransaction = async (): Promise<string | undefined> => {
-      const asked = story.transact(second, [key], async (within) =>
-        runCommand(within, ['sadd', key, 'b'], () => undefined),
-      );
-      await story.until('the transaction', () => asked.answer !== undefined);
-      return asked.answer;
-    };
-    await startWith(VERSION_MIN);
-    t.is(await story.run(lead, 'sadd', key, 'a'), 'Refused');
-    t.is(await addInTransaction(), 'Refused');
-    const set = story.set(lead, key, 'x');
-    await story.until('SET', () => set.answer !== undefined);
-    t.deepEqual(await story.read(old, key), ['x']);
-    t.is(await story.run(lead, 'del', key), ':1');
-    await startWith(VERSION_MAX);
-    t.is(await story.run(lead, 'sadd', key, 'a'), ':1');
-    t.is(await addInTransaction(), 'done');
-    t.is(await story.run(old, 'scard', key), ':2');
-  },
-);
 
 test.serial('members that were removed after a lead died while their set became large do not come back', async (t) => {
   t.timeout(BUSY_MS);

@@ -6,7 +6,6 @@ import { STORAGE_KIND, storageKey } from '../../cluster/storage/layout.js';
 import type { MemoryStore } from '../../cluster/storage/memory-store.js';
 import type { ActorId } from '../../cluster/version/actor.js';
 import { encodeObject } from '../../cluster/version/codec.js';
-import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { BUSY_MS } from './busy.js';
 import { readsOf } from './element-reads.js';
 import type { Machine } from './machine.js';
@@ -211,20 +210,16 @@ test.serial(
   },
 );
 
-for (const what of ['its lead dies', 'the collection is opened', 'the upgrade is not over'] as const) {
+for (const what of ['its lead dies', 'the collection is opened'] as const) {
   test.serial(`a scan gives all members though ${what}`, async (t) => {
     t.timeout(BUSY_MS);
-    const isOlder = what === 'the upgrade is not over';
-    const story = await Story.begin([STRICT_ROW], 3, {
-      smallElementsMax: 8,
-      protocolVersionMax: isOlder ? VERSION_MAX - 1 : undefined,
-    });
+    const story = await Story.begin([STRICT_ROW], 3, { smallElementsMax: 8 });
     const [key, lead, second] = story.key();
     await story.run(lead, 'sadd', key, ...MEMBERS);
     await stopAll(story);
     await startAll(story);
     const [cursor] = (await story.run(second, 'sscan', key, '0')).split(' ');
-    t.is(Number(cursor) < NAME_CURSOR_MIN, isOlder);
+    t.true(Number(cursor) >= NAME_CURSOR_MIN);
     const found = await scanned(story, second, key, async (step) => {
       if (step !== 3) return;
       if (what === 'its lead dies') lead.crash('process');
@@ -232,6 +227,6 @@ for (const what of ['its lead dies', 'the collection is opened', 'the upgrade is
       await story.pass(GONE_MS);
     });
     t.deepEqual([...new Set(found)].sort(), MEMBERS.toSorted());
-    t.is(found.length, isOlder ? COUNT : COUNT + 400, 'it begins anew once at most');
+    t.is(found.length, COUNT + 400, 'it begins anew once at most');
   });
 }

@@ -59,8 +59,6 @@ export class LeadClients {
   #moves = 0;
   #movesUnderWay = 0;
   #areMovesHeld = false;
-  /** Beside a node of the first release transactions are not. */
-  #areIsolated = true;
 
   private constructor(small: SmallCluster) {
     this.#small = small;
@@ -77,8 +75,7 @@ export class LeadClients {
   }
 
   /** They work until `end`. `transfer`: whether they move money too. */
-  begin(chance: Prng, transfer = true, areIsolated = true): void {
-    this.#areIsolated = areIsolated;
+  begin(chance: Prng, transfer = true): void {
     for (let client = 0; client < CLIENTS; client++) this.#go(chance.fork(), transfer ? 0 : TRANSFERS);
   }
 
@@ -231,8 +228,7 @@ export class LeadClients {
     };
     session.transact(wanted, runs, (failure) => {
       if (failure === undefined && last === undefined) this.#wrong.push(`done and never run: at ${this.#nowUs} µs`);
-      if (last !== undefined && last.missing === undefined && this.#areIsolated)
-        this.#wrong.push(`not isolated: at ${this.#nowUs} µs`);
+      if (last !== undefined && last.missing === undefined) this.#wrong.push(`not isolated: at ${this.#nowUs} µs`);
       end({ failure });
     });
   }

@@ -3,7 +3,6 @@
  * can make two nodes lead a key at once. Each node is the first primary of some keys, another one of others, and a fallback for the rest.
  */
 import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
-import { takesTransactions, VERSION_MAX } from '../../cluster/wire/versions.js';
 import { LeadClients } from './lead-clients.js';
 import { Prng } from './prng.js';
 import { ROW } from './small-cluster.js';
@@ -15,8 +14,6 @@ const JITTER_US = 2_000;
 const DONE_MIN = 100;
 const LOGGED = { ...ROW, durability: 'log' } as const;
 const ROWS = [LOGGED];
-/** Of the peer protocol. */
-const RELEASED = [5, 9];
 
 export interface Trouble {
   /** Of the clients: one that shows what few others do. */
@@ -25,8 +22,6 @@ export interface Trouble {
   readonly nodes?: number;
   /** `ROWS` if absent. */
   readonly rows?: readonly KeyspaceRow[];
-  /** What all nodes speak at first: the latest version of the peer protocol if absent. */
-  readonly protocolVersion?: number;
   /** What happens before the clients begin. */
   readonly before?: (story: Story) => Promise<void>;
   readonly happens: (story: Story) => Promise<void>;
@@ -219,34 +214,17 @@ export const TROUBLES: Readonly<Record<string, Trouble>> = {
       }
     },
   },
-  ...Object.fromEntries(
-    RELEASED.map((version): [string, Trouble] => [
-      `while a node of the released version ${version} wakes up among new ones`,
-      {
-        mayFail: true,
-        transfer: takesTransactions(version),
-        protocolVersion: version,
-        async before(story) {
-          for (const at of [2, 3, 4, 5]) await story.upgrade(story.node(at));
-        },
-        async happens(story) {
-          story.node(1).freeze(3 * SECOND_MS * 1_000);
-          await story.pass(5 * SECOND_MS);
-        },
-      },
-    ]),
-  ),
 };
 
 /** What is wrong in the end, in words. */
 export async function runTrouble(trouble: Trouble): Promise<readonly string[]> {
-  const { nodes, rows = ROWS, protocolVersion, before, happens } = trouble;
+  const { nodes, rows = ROWS, before, happens } = trouble;
   const { mayFail = false, transfer, seed = 1 } = trouble;
-  const more = { isElastic: true, jitterUs: JITTER_US, protocolVersionMax: protocolVersion };
+  const more = { isElastic: true, jitterUs: JITTER_US };
   const story = await Story.begin(rows, nodes, more);
   const clients = await LeadClients.open(story.small);
   await before?.(story);
-  clients.begin(new Prng(seed), transfer, takesTransactions(protocolVersion ?? VERSION_MAX));
+  clients.begin(new Prng(seed), transfer);
   await story.pass(SECOND_MS / 5);
   await happens(story);
   const wrong = await clients.end();

@@ -1,7 +1,6 @@
 /** Staged: elements of a large list or stream that were added together and share a row (`coordinator/collections/element-runs.ts`). */
 import test from 'ava';
 import type { Keys } from '../../cluster/coordinator/keys.js';
-import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { BUSY_MS } from './busy.js';
 import { runCommand } from './command.js';
 import type { Machine } from './machine.js';
@@ -57,16 +56,8 @@ async function lettersAt(story: Story, machine: Machine, key: string): Promise<s
     .join('');
 }
 
-/** Has an older node in the cluster. */
 /** A node that sees no other one goes on too. */
 const EACH_ALONE = { ...ROW, r: 1, w: 1 };
-
-async function makeOld(story: Story, machine: Machine, protocolVersionMax: number): Promise<void> {
-  machine.crash('process');
-  machine.options = { ...machine.options, protocolVersionMax };
-  machine.start();
-  await story.pass(GONE_MS);
-}
 
 /** How many rows a node has for the elements of a key. */
 function rowsAt({ node }: Machine, key: string): number | undefined {
@@ -74,17 +65,15 @@ function rowsAt({ node }: Machine, key: string): number | undefined {
   return owner && node?.replica.elements.knownSummary(owner)?.count;
 }
 
-test.serial('what is pushed together to a large list shares a row, unless an older node is there', async (t) => {
+test.serial('what is pushed together to a large list shares a row', async (t) => {
   t.timeout(BUSY_MS);
-  const story = await Story.begin(undefined, undefined, { protocolVersionMax: VERSION_MAX - 1 });
+  const story = await Story.begin();
   const [key, lead, second, third] = await withLetters(story);
   for (const machine of [lead, second, third]) t.is(rowsAt(machine, key), MANY.length + 1, machine.host);
-  const old = story.another(lead, second, third);
-  await makeOld(story, old, 7);
   t.is(await story.run(lead, 'rpush', key, 'x', 'y'), ':712');
   await story.pass(SECOND_MS);
-  t.is(rowsAt(second, key), MANY.length + 3);
-  t.is(await story.run(old, 'lrange', key, '-4', '-1'), 'i j x y');
+  t.is(rowsAt(second, key), MANY.length + 2);
+  t.is(await story.run(story.another(lead, second, third), 'lrange', key, '-4', '-1'), 'i j x y');
 });
 
 test.serial('what both sides of a cut have taken from one row is gone, and the rest is there', async (t) => {
@@ -145,23 +134,16 @@ test.serial('a transaction changes one element of a row, and a new lead finds al
   t.is(await story.run(second, 'lrange', key, '700', '-1'), left);
 });
 
-test.serial(
-  'entries that are added together to a large stream share a row, unless an older node is there',
-  async (t) => {
-    t.timeout(BUSY_MS);
-    const story = await Story.begin(undefined, undefined, { protocolVersionMax: VERSION_MAX - 1 });
-    const [key, lead, second, third] = await streamWithLetters(story);
-    const before = rowsAt(lead, key) ?? 0;
-    await add(story, lead, key, 2_001, LETTERS);
-    await story.pass(SECOND_MS);
-    for (const machine of [lead, second, third]) t.is(rowsAt(machine, key), before + 1, machine.host);
-    await makeOld(story, story.another(lead, second, third), 8);
-    await add(story, lead, key, 3_001, LETTERS);
-    await story.pass(SECOND_MS);
-    t.is(rowsAt(second, key), before + 1 + LETTERS.length);
-    t.is(await story.run(third, 'xlen', key), `:${MANY.length + 3 * LETTERS.length}`);
-  },
-);
+test.serial('entries that are added together to a large stream share a row', async (t) => {
+  t.timeout(BUSY_MS);
+  const story = await Story.begin();
+  const [key, lead, second, third] = await streamWithLetters(story);
+  const before = rowsAt(lead, key) ?? 0;
+  await add(story, lead, key, 2_001, LETTERS);
+  await story.pass(SECOND_MS);
+  for (const machine of [lead, second, third]) t.is(rowsAt(machine, key), before + 1, machine.host);
+  t.is(await story.run(third, 'xlen', key), `:${MANY.length + 2 * LETTERS.length}`);
+});
 
 test.serial(
   'what both sides of a cut have deleted from one row of a stream is gone, and the rest is there',

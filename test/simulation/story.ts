@@ -7,7 +7,6 @@ import type { Failure } from '../../cluster/failure.js';
 import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
 import { decodeObject } from '../../cluster/version/codec.js';
 import type { Sibling } from '../../cluster/version/object.js';
-import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { Changes } from './changes.js';
 import { runCommand } from './command.js';
 import { EPOCH_MS, type Machine } from './machine.js';
@@ -40,17 +39,11 @@ export class Story {
     this.#changes = new Changes(new Prng(1), { cluster, scheduler, trace, losses: { mayLose: () => false } });
   }
 
-  /**
-   * With a `protocolVersionMax` below the latest the upgrade of the cluster is not over, and nodes of any version may come. `isElastic`: nodes
-   * may join and leave.
-   */
+  /** `isElastic`: nodes may join and leave. */
   static async begin(
     keyspaces?: readonly KeyspaceRow[],
     nodes = NODES,
-    more: Pick<
-      SmallClusterOptions,
-      'isElastic' | 'jitterUs' | 'protocolVersionMax' | 'smallElementsMax' | 'tampering' | 'times'
-    > = {},
+    more: Pick<SmallClusterOptions, 'isElastic' | 'jitterUs' | 'smallElementsMax' | 'tampering' | 'times'> = {},
   ): Promise<Story> {
     const small = new SmallCluster({ nodes, random: new Prng(1), ...more, ...(keyspaces && { keyspaces }) });
     await small.open();
@@ -137,14 +130,6 @@ export class Story {
   /** What one sends to the other arrives only after this time. */
   delay(from: Machine, to: Machine, ms: number): void {
     this.small.cluster.network.stall(from.host, to.host, ms * 1_000);
-  }
-
-  /** The node of a machine is started again, and knows the latest version of the peer protocol. */
-  async upgrade(machine: Machine): Promise<void> {
-    machine.crash('process');
-    machine.options = { ...machine.options, protocolVersionMax: VERSION_MAX };
-    machine.start();
-    await this.until('all nodes to see each other', () => this.small.cluster.isWhole());
   }
 
   /** As `cut`, from all others. */

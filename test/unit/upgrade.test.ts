@@ -3,7 +3,7 @@ import { StoreError } from '../../cluster/ports/store.js';
 import { DISK_FORMAT, STORAGE_KIND, storageKey } from '../../cluster/storage/layout.js';
 import { MemoryStore } from '../../cluster/storage/memory-store.js';
 import { Upgrade } from '../../cluster/upgrade.js';
-import { VERSION_MAX } from '../../cluster/wire/versions.js';
+import { VERSION_MAX, VERSION_MIN } from '../../cluster/wire/versions.js';
 import { ManualWorld } from './storage/manual-world.js';
 import { write } from './storage/store-contract.js';
 
@@ -34,22 +34,39 @@ for (const [rows, reason] of [
 test('a new folder has the latest format before anything else', async (t) => {
   const world = new ManualWorld();
   const store = new MemoryStore(world.timers);
-  await world.timers.until(Upgrade.open(store, world.log, VERSION_MAX - 1));
+  await world.timers.until(Upgrade.open(store, world.log, VERSION_MAX));
   t.is(formatIn(store), DISK_FORMAT);
 });
 
-test('a node by itself is upgraded at once, unless protocol-version-max says that it may go back', async (t) => {
-  for (const [versionMax, format] of [
-    [VERSION_MAX - 1, 7],
-    [VERSION_MAX, DISK_FORMAT],
-  ] as const) {
+for (const [name, rows] of [
+  ['of format 7', [row('format', 7)]],
+  ['whose last upgrade ended at an unsupported version', [row('format', 8), row('spoken', VERSION_MIN - 1)]],
+] as const) {
+  test(`a single node finishes the upgrade of a data directory ${name}`, async (t) => {
     const world = new ManualWorld();
     const store = new MemoryStore(world.timers);
-    await world.timers.until(write(store, [row('format', 7)]));
-    const upgrade = await world.timers.until(Upgrade.open(store, world.log, versionMax));
+    await world.timers.until(write(store, rows));
+    const open = () => world.timers.until(Upgrade.open(store, world.log, VERSION_MAX));
+    const upgrade = await open();
+    t.is(upgrade.versionMin, VERSION_MIN);
+    t.false(upgrade.isOver);
     upgrade.watch(NOBODY);
     await world.timers.advance(1_000);
-    t.is(formatIn(store), format);
-    t.is(upgrade.versionMin === VERSION_MAX, versionMax === VERSION_MAX);
-  }
+    t.is(formatIn(store), DISK_FORMAT);
+    t.true((await open()).isOver);
+  });
+}
+
+test('protocol-version-max below the lowest version does not delay the upgrade, and the log says so', async (t) => {
+  const world = new ManualWorld();
+  const store = new MemoryStore(world.timers);
+  await world.timers.until(write(store, [row('format', 7)]));
+  const upgrade = await world.timers.until(Upgrade.open(store, world.log, VERSION_MIN - 1));
+  t.regex(
+    world.log.lines[0].message,
+    /^protocol-version-max has no effect: .* does not keep a downgrade to it possible$/,
+  );
+  upgrade.watch(NOBODY);
+  await world.timers.advance(1_000);
+  t.is(formatIn(store), DISK_FORMAT);
 });

@@ -2,7 +2,7 @@ import type { Failure } from '../../failure.js';
 import type { CommandRequest } from '../../ports/commands.js';
 import type { Address } from '../../ring/address.js';
 import type { Change } from '../changes/change.js';
-import type { ForwardedReply, Modification } from './forwarded.js';
+import type { ForwardedReply } from './forwarded.js';
 
 /** A command that a client waits for. */
 export interface ClientCommand {
@@ -17,6 +17,4 @@ export interface AsksLeads {
   change(address: Address, change: Change, done: (reply: ForwardedReply) => void): void;
   /** Commands that run one after the other. `isShared`: it is one read, and all who ask in the same words may get its answer. */
   commands(address: Address, commands: readonly ClientCommand[], isShared: boolean): void;
-  /** For what a node of an earlier version has asked of this one, which does not lead the key. */
-  handOn(request: Modification, done: (reply: ForwardedReply) => void): void;
 }

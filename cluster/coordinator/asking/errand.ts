@@ -32,15 +32,12 @@ import { coordinate, isLead, isPrimary, leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import type { Keys } from '../keys.js';
 import { NOT_LEAD } from '../leading/asked.js';
-import { versionOfLead } from '../leading/earlier-versions.js';
 import { HOPELESS_MS, LEAD_LOOK_MS, LEAD_MS_MAX } from '../leading/limits.js';
 import { isOpening } from '../leading/runs-turns.js';
 import { RUNS_MAX } from '../limits.js';
 import { changeAsTransaction } from './as-transaction.js';
-import { bareReply, changeBytes, decodeReply, type ForwardedReply, isKnownTo, type Modification } from './forwarded.js';
+import { bareReply, changeBytes, decodeReply, type ForwardedReply, type Modification } from './forwarded.js';
 import { sendAhead } from './send-ahead.js';
-
-const OLDER: Failure = { code: 'Refused', reason: 'the node that coordinates this key runs an older version' };
 
 /** What takes errands to other nodes. */
 export interface Carrier {
@@ -117,8 +114,7 @@ export abstract class Errand implements Modification, ReplyHandler {
     const via = lead && node.leads.via(lead.id);
     if (lead?.peer === undefined || !(isReachable(lead) || via !== undefined)) {
       this.#later(lead === undefined || this.#isHopeless() ? HOPELESS_MS : LEAD_MS_MAX);
-    } else if (isKnownTo(versionOfLead(lead.peer), this)) this.#ask(lead.peer, via);
-    else this.#fail(OLDER);
+    } else this.#ask(lead.peer, via);
   }
 
   /** Puts of the same client may still wait for the key to be loaded. They must be sent first. */
@@ -153,7 +149,7 @@ export abstract class Errand implements Modification, ReplyHandler {
     this.seen = undefined;
     if (!isPrimary(node, address)) sendAhead(node, address, lead);
     // Who passes it on is not who has seen something of the key. And this node must be able to write the result to the replicas.
-    else if (via === undefined && this.#runs === 0 && !this.again && lead.comparesPuts() && replica.takesAtOnce) {
+    else if (via === undefined && this.#runs === 0 && !this.again && replica.takesAtOnce) {
       const local = replica.serves(address.partition) ? replica.peek(address) : undefined;
       if (local !== undefined) this.seen = clockEntries(local);
     }

@@ -24,12 +24,11 @@ import { highestCounter } from '../../version/encoded.js';
 import { MalformedFields } from '../../wire/byte-fields.js';
 import { encodeStamp, mayBeginForMs } from '../../wire/forward-stamp.js';
 import type { Peer, ReplyHandler } from '../../wire/peer.js';
-import { VERSION_MIN } from '../../wire/versions.js';
 import { coordinate, coordinatorOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
 import { ROUNDS_MAX, RUNS_MAX } from '../limits.js';
 import { beginWithinMs, fasterPrimary, mayCoordinate } from './choice.js';
-import { bareReply, decodeReply, encodeRequest, type ForwardedReply, type GetOrPut, isKnownTo } from './forwarded.js';
+import { bareReply, decodeReply, encodeRequest, type ForwardedReply, type GetOrPut } from './forwarded.js';
 import { sendAhead } from './send-ahead.js';
 
 export class ForwardOperation implements ReplyHandler, Hedgeable {
@@ -72,8 +71,7 @@ export class ForwardOperation implements ReplyHandler, Hedgeable {
       coordinate(this.#node, this.#request, (reply) => this.#answered(reply, true));
       return;
     }
-    if (isKnownTo(target.peer.version() ?? VERSION_MIN, this.#request)) this.#forward(target.peer);
-    else this.#fail({ code: 'Refused', reason: 'the node that coordinates this key runs an older version' });
+    this.#forward(target.peer);
   }
 
   /**

@@ -24,7 +24,6 @@ import { objectAlone, type Written } from '../../version/encoded.js';
 import type { VersionVector } from '../../version/object.js';
 import { FieldReader, FieldWriter, MalformedFields } from '../../wire/byte-fields.js';
 import { keyFault } from '../../wire/limits.js';
-import { knowsDatabase } from '../../wire/versions.js';
 import { type Change, kindOf, kindWithCode } from '../changes/change.js';
 import { readContext, writeContext } from '../changes/context-field.js';
 
@@ -59,7 +58,7 @@ export interface ForwardedReply {
   readonly applied: boolean;
   readonly previous: Buffer | undefined;
   readonly object: ObjectBytes | undefined;
-  /** Of a change: the other replicas are sent it already, also if the node that has asked could do that. Only for nodes that speak version 10. */
+  /** Of a change: the other replicas are sent it already, also if the node that has asked could do that. */
   readonly isWritten?: boolean;
 }
 
@@ -74,14 +73,10 @@ const FIELDS_BYTES = 128;
 
 // Append-only, with the codes of changes: 0x43 to 0x47. Retired: 2 to 8.
 const KIND_GET = 0x01;
-/** Nodes of versions 7 to 9 ask for increments of several keys. If that is declined, they ask for each. */
-export const KIND_INCREMENTS = 0x08;
 const KIND_PUT = 0x42;
-const OPERATION_OF_VERSION_5_MAX = 5;
 /** Added to the kind of a change that another node may have run already. */
 const AGAIN = 0x80;
 const APPLIED_AND_WRITTEN = 2;
-/** Only for nodes that speak version 6. */
 const SEEN = 0x20;
 
 // Append-only.
@@ -136,14 +131,6 @@ function kindByte(request: ForwardedRequest): number {
   if (request.kind === 'get') return KIND_GET;
   if (request.kind === 'put') return KIND_PUT;
   return kindOf(request.change).code + (request.again ? AGAIN : 0) + (request.seen === undefined ? 0 : SEEN);
-}
-
-/** Whether a node that speaks this version of the peer protocol understands the request. */
-export function isKnownTo(version: number, request: ForwardedRequest): boolean {
-  if (!knowsDatabase(version, request.address.db)) return false;
-  if (version > 5 || request.kind === 'get') return true;
-  if (request.kind === 'put') return request.written.kind === undefined;
-  return request.change.kind !== 'operate' || request.change.code <= OPERATION_OF_VERSION_5_MAX;
 }
 
 /**

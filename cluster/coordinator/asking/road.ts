@@ -20,7 +20,6 @@ import { LARGE } from '../../version/kinds.js';
 import { FieldWriter } from '../../wire/byte-fields.js';
 import { encodeStamp } from '../../wire/forward-stamp.js';
 import type { Peer } from '../../wire/peer.js';
-import { knowsLeads, VERSION_MIN } from '../../wire/versions.js';
 import type { Change } from '../changes/change.js';
 import { requestBytes } from '../changes/command.js';
 import { BATCHES_UNDER_WAY_MAX, OBJECT_ANSWERED_MAX } from '../collections/limits.js';
@@ -32,7 +31,7 @@ import { FRAME_BYTES_FULL, FRAME_ERRANDS_MAX } from '../limits.js';
 import type { AsksLeads, ClientCommand } from './asks-leads.js';
 import { CommandErrand } from './command-errand.js';
 import { type Carrier, ChangeErrand, type Errand, type Frame, type LeftRow } from './errand.js';
-import { appendRequest, changeBytes, encodeRequest, type ForwardedReply, type Modification } from './forwarded.js';
+import { appendRequest, changeBytes, encodeRequest, type ForwardedReply } from './forwarded.js';
 
 /** Begins the names of reads. No name of an address has such a character. */
 const READ = '\u0100';
@@ -67,11 +66,6 @@ export class Road implements AsksLeads, Carrier {
 
   change(address: Address, change: Change, done: (reply: ForwardedReply) => void): void {
     new ChangeErrand(this, address, change, done).start();
-  }
-
-  handOn({ address, change, asked, again }: Modification, done: (reply: ForwardedReply) => void): void {
-    // Who has asked does not wait for a busy key.
-    Object.assign(new ChangeErrand(this, address, change, done), { asked, again, untilUs: 0 }).start();
   }
 
   commands(address: Address, commands: readonly ClientCommand[], isShared: boolean): void {
@@ -124,7 +118,7 @@ export class Road implements AsksLeads, Carrier {
 
   carry(errand: Errand, lead: Peer, via: Peer | undefined): void {
     const isLong = changeBytes(errand.change) >= FRAME_BYTES_FULL;
-    if (isLong || via !== undefined || !knowsLeads(lead.version() ?? VERSION_MIN)) {
+    if (isLong || via !== undefined) {
       new LeadFrame(this.node, lead).sendAlone(errand, via);
       return;
     }
@@ -193,7 +187,7 @@ class LeadFrame implements Frame {
     this.#writer = undefined;
   }
 
-  /** For what is long, what another node passes on, and for nodes of earlier versions. */
+  /** For large requests, and for those that another node relays. */
   sendAlone(errand: Errand, via: Peer | undefined): void {
     const { lead } = this;
     const body = encodeRequest(errand, this.#node.routes.partitionCount, this.#stamp());

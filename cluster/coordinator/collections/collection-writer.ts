@@ -13,7 +13,6 @@ import { joinClocks, type VersionVector } from '../../version/object.js';
 import type { Coordination } from '../coordination.js';
 import { isSame } from './agreement.js';
 import { rowsOf, rowsOfRuns } from './element-rows.js';
-import { allKnowRuns } from './element-runs.js';
 import { HEAD_AGAIN_MS, ROWS_WRITTEN_AT_ONCE } from './limits.js';
 
 import type { Changes, HeadHeld, OpenCollection, OpenCollections } from './open-collections.js';
@@ -165,9 +164,7 @@ export class CollectionWriter {
 
   /** The rows that changes of elements change. They count as written from then on. `joins`: as for `write`. */
   rowsOf(address: Address, { runs }: OpenCollection, changes: Changes, joins = true): RowPut[] {
-    return runs === undefined
-      ? rowsOf(address, changes)
-      : rowsOfRuns(address, runs, changes, joins && allKnowRuns(this.#node.routes, address, runs.type));
+    return runs === undefined ? rowsOf(address, changes) : rowsOfRuns(address, runs, changes, joins);
   }
 
   /** Writes something else in place of the whole collection. Its rows are hidden if it becomes large again. */

@@ -7,8 +7,6 @@
  */
 import { UNPACKED_MAX } from '../../packed/packed-elements.js';
 import { PackedMap, type Packing } from '../../packed/packed-map.js';
-import type { Routes } from '../../placement/routes.js';
-import type { Address } from '../../ring/address.js';
 import type { ActorId } from '../../version/actor.js';
 import {
   type CollectionType,
@@ -174,12 +172,6 @@ export class ElementRuns {
 
 function note(clock: Map<ActorId, number>, { dot }: Element): void {
   if ((clock.get(dot.actor) ?? 0) < dot.counter) clock.set(dot.actor, dot.counter);
-}
-
-/** Whether all nodes that may have rows of the partition know such as elements of this type share. */
-export function allKnowRuns(routes: Routes, { partition }: Address, type: CollectionType): boolean {
-  const { targets } = routes.placement(partition, 1);
-  return targets.every(({ peer }) => peer === undefined || peer.knowsRuns(type));
 }
 
 /** The value of a run. Without elements it is deleted, and its row still says what it has seen. */

@@ -7,7 +7,7 @@ import type { Summary } from '../../census/tally.js';
 import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
 import type { KeyHeld, Side } from '../../ports/commands.js';
-import { type Address, elementsOf } from '../../ring/address.js';
+import type { Address } from '../../ring/address.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../../version/codec.js';
 import { type Collection, encodeCollection } from '../../version/collection.js';
 import { sameObject } from '../../version/encoded.js';
@@ -311,11 +311,6 @@ export class LargeCollections {
     });
     this.close(address);
     return failure;
-  }
-
-  /** A node in the cluster that does not know collections. */
-  unknownTo({ db }: Address): string | undefined {
-    return this.#node.databases.missingAt(elementsOf(db));
   }
 
   /**

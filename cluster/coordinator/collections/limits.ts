@@ -70,7 +70,7 @@ export const ASKED_AT_EACH_END = 8;
 export const ASKED_BYTES = 256 * 1024;
 export const ASKED_KEPT_MAX = 4_096;
 export const ASKED_TRIES_MAX = 4;
-/** The longest collection that a transaction takes whole, where its node or the lead is of an earlier release. */
+/** The longest collection that a transaction takes whole. A node of release adab4175 requests that from a leader to which it has never had a link. */
 export const TAKEN_BYTES_MAX = 16 * 1024 * 1024;
 /**
  * Elements of a list that are pushed together share rows of so many bytes. Longer ones would not go through the journal. Beside its name and its

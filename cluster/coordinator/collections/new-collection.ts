@@ -24,7 +24,7 @@ import { aheadOf } from '../../version/rows-ahead.js';
 import type { Coordination } from '../coordination.js';
 import type { KeyMinting } from '../leading/runs-turns.js';
 import { hiddenBy, writtenOf } from './element-rows.js';
-import { allKnowRuns, ElementRuns, together, writtenRun } from './element-runs.js';
+import { ElementRuns, together, writtenRun } from './element-runs.js';
 import {
   NEW_AGAIN_MS,
   NEW_ELEMENTS_AT_ONCE,
@@ -62,7 +62,7 @@ export async function writeNew(
   rows: RowsToWrite,
   goesOn: () => void,
 ): Promise<ObjectBytes | Failure> {
-  const { clockEntriesMax, remains, routes, world } = node;
+  const { clockEntriesMax, remains, world } = node;
   // What a deleted collection has left under the key has to be hidden.
   const left = await rows.seen();
   if ('code' in left) return beforeWriting(left);
@@ -78,14 +78,13 @@ export async function writeNew(
   const { record: made } = encodeSuccessor(before, undefined, [head], { ...minting, clockEntriesMax, isMember });
   if (made === undefined) return TOO_MANY_ACTORS;
   node.hybridClock.observe(dot.counter);
-  const joins = allKnowRuns(routes, address, type);
   const pause = (): Promise<void> => {
     goesOn();
     return new Promise((resolve) => void world.timers.endOfTurn(resolve));
   };
   // Lists and streams come in that order.
   const ordered = ElementRuns.of(type) === undefined ? await inOrderOfRows(elements, pause) : elements;
-  const failed = await putAll(node, rows, rowsAhead(address, type, ordered, dot, joins), goesOn);
+  const failed = await putAll(node, rows, rowsAhead(address, type, ordered, dot), goesOn);
   if (failed === undefined) return made;
   remains.add(address);
   return failed;
@@ -97,7 +96,6 @@ function* rowsAhead(
   type: CollectionType,
   elements: Iterable<Element>,
   dot: Dot,
-  joins: boolean,
 ): Generator<readonly RowPut[], void> {
   const actor = actorBytes(dot.actor);
   const clock = new Map([[dot.actor, dot.counter]]);
@@ -108,9 +106,9 @@ function* rowsAhead(
     const dotted = run.map(({ name, value, expiryMs }) => ({ name, value, dot, expiryMs }));
     return run.length === 1 ? alone(run[0]) : ahead(run[0], writtenRun(type, dotted, clock));
   };
-  const sharesRows = joins && ElementRuns.of(type) !== undefined;
+  const sharesRows = ElementRuns.of(type) !== undefined;
   for (const some of inParts(elements, sharesRows ? NEW_IN_RUNS_AT_ONCE : NEW_ELEMENTS_AT_ONCE)) {
-    yield sharesRows ? together(type, some, joins).map(shared) : some.map(alone);
+    yield sharesRows ? together(type, some, true).map(shared) : some.map(alone);
   }
 }
 

@@ -26,9 +26,9 @@ export class ScansByName {
     this.#node = node;
   }
 
-  /** Whether `read` can do it. A node of an earlier release would take such a cursor for the end. */
+  /** Whether `read` can do it. */
   takes({ name }: Address, { cursor, count }: ScanAsked): boolean {
-    if (count > OPENED_AT_ONCE || !this.#node.isUpgraded()) return false;
+    if (count > OPENED_AT_ONCE) return false;
     return cursor === 0 || this.#places.get(cursor)?.owner === name;
   }
 

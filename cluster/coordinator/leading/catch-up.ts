@@ -10,7 +10,6 @@ import type { Timers } from '../../ports/timers.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND } from '../../wire/queries.js';
-import { knowsLeads, VERSION_MIN } from '../../wire/versions.js';
 import type { Leads } from './leads.js';
 import { ASK_OWED } from './leads-message.js';
 import { CATCH_UP_AGAIN_MS } from './limits.js';
@@ -83,10 +82,8 @@ export class CatchUp implements BackgroundTask {
   }
 
   async #meets(peer: Peer): Promise<boolean> {
-    if (knowsLeads(peer.version() ?? VERSION_MIN)) {
-      const owed = await ask(peer, QUERY_KIND.leads, ASK_OWED);
-      if (typeof owed === 'string' || owed.length !== 4 || owed.readUInt32LE(0) > 0) return false;
-    }
+    const owed = await ask(peer, QUERY_KIND.leads, ASK_OWED);
+    if (typeof owed === 'string' || owed.length !== 4 || owed.readUInt32LE(0) > 0) return false;
     return this.#around.compare(peer);
   }
 }

@@ -15,7 +15,7 @@
 
 import type { Placement } from '../../placement/placement.js';
 import type { Routes } from '../../placement/routes.js';
-import { isReachable, type Target } from '../../placement/target.js';
+import type { Target } from '../../placement/target.js';
 import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
 import { Address } from '../../ring/address.js';
@@ -25,7 +25,6 @@ import { readable } from '../../wire/byte-fields.js';
 import { NOTICE_MS } from '../../wire/limits.js';
 import type { Peer } from '../../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../../wire/queries.js';
-import { isEarlier, tellEarlier } from './earlier-versions.js';
 import { type Leading, whenHandedOver } from './hand-over.js';
 import type { QueuedChange } from './key-lines.js';
 import type { KnowsLeads } from './knows-leads.js';
@@ -166,7 +165,7 @@ export class Leads implements KnowsLeads {
   leadOf({ targets, n }: Placement): Target | undefined {
     for (let place = 0; place < n; place++) {
       const target = targets[place];
-      if (target !== undefined && this.#isIn(target)) return target;
+      if (target !== undefined && this.#standings.isIn(target.id)) return target;
     }
     return undefined;
   }
@@ -209,8 +208,8 @@ export class Leads implements KnowsLeads {
     return this.#areAllWhole;
   }
 
-  hasAll({ id, peer }: Target): boolean {
-    return peer !== undefined && isEarlier(peer) ? peer.reachable() : this.#standings.isWhole(id);
+  hasAll({ id }: Target): boolean {
+    return this.#standings.isWhole(id);
   }
 
   readersOf(primaries: readonly Target[], w: number): number {
@@ -275,7 +274,7 @@ export class Leads implements KnowsLeads {
   /** This node has missed nothing since that "in", nor before. All in reach hear of it, and nobody waits for that. */
   becameWhole(since: number): void {
     this.#take([{ node: this.#around.self, whole: since }]);
-    for (const peer of this.#inReach()) if (!isEarlier(peer)) void this.#tell(peer);
+    for (const peer of this.#inReach()) void this.#tell(peer);
   }
 
   /** Resolves when nothing is under way here of the keys that `lead` leads. */
@@ -305,12 +304,6 @@ export class Leads implements KnowsLeads {
     if (isKnown) this.#around.world.timers.endOfTurn(() => void this.handOver(from).then(noted));
     else noted();
   };
-
-  /** A node of an earlier version is in as long as it can be reached. */
-  #isIn(target: Target): boolean {
-    const { peer } = target;
-    return peer !== undefined && isEarlier(peer) ? isReachable(target) : this.#standings.isIn(target.id);
-  }
 
   #lookWhoIsWhole(): void {
     const inReach = this.#inReach();
@@ -459,11 +452,6 @@ export class Leads implements KnowsLeads {
   async #tell(peer: Peer): Promise<boolean> {
     const { members, world } = this.#around;
     const news = this.#news;
-    if (isEarlier(peer)) {
-      await tellEarlier(world.clock, peer);
-      this.#told.set(peer.id, news);
-      return true;
-    }
     const told = this.#told.get(peer.id) ?? 0;
     for (let compared = 0; ; compared++) {
       const isLast = members === undefined || compared >= COMPARED_MAX;

@@ -7,7 +7,6 @@ import type { World } from '../../ports/world.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND } from '../../wire/queries.js';
-import { isEarlier } from './earlier-versions.js';
 import { encodeReach } from './leads-message.js';
 import { LOST_AGAIN_MS, REACH_MS_MAX } from './limits.js';
 
@@ -99,7 +98,6 @@ export class LostLinks {
 
 /** Whether `other` gets an answer of that node. Undefined: it does not say. */
 async function asksFor(other: Peer, id: NodeId): Promise<boolean | undefined> {
-  if (isEarlier(other)) return false;
   const answer = await ask(other, QUERY_KIND.leads, encodeReach(id));
   return typeof answer === 'string' || answer.length === 0 ? undefined : answer[0] === 1;
 }

@@ -16,7 +16,7 @@ import { isCounter } from '../changes/increment.js';
 import type { Coordination } from '../coordination.js';
 import { type Asked, AskedChange, AskedCommands } from './asked.js';
 
-/** Whether something may be written before others are read: all primaries must be there and able to compare. */
+/** Whether something may be written before others are read: all primaries must be reachable. */
 export function mayWriteUnread({ keyspaces, leads, replica, routes }: Coordination, address: Address): boolean {
   const { partition } = address;
   const keyspace = keyspaces.ofRow(address);
@@ -32,7 +32,7 @@ export function mayWriteUnread({ keyspaces, leads, replica, routes }: Coordinati
   if (keyspace.reconcile !== 'newest') return false;
   for (let place = 0; place < n; place++) {
     const peer = targets[place]?.peer;
-    if (peer !== undefined && !(peer.reachable() && peer.comparesPuts())) return false;
+    if (peer !== undefined && !peer.reachable()) return false;
   }
   return true;
 }

@@ -154,9 +154,9 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
   }
 
   #mayWriteUnread(local: ObjectBytes | null): boolean {
-    const { address, asked, large, node } = this;
+    const { address, asked, node } = this;
     if (!mayBeTakenBack(node, asked, local) || !mayWriteUnread(node, address)) return false;
-    return !(asked[0] instanceof AskedCommands) || (node.openWith !== undefined && !large.unknownTo(address));
+    return !(asked[0] instanceof AskedCommands) || node.openWith !== undefined;
   }
 
   writeAlone(): void {
@@ -335,11 +335,6 @@ export class Turn implements QueuedChange, LoadWaiter, WritesUnread {
 
   #write(view: KeyView, asked: readonly Asked[]): void {
     const [written] = view.written ?? [];
-    const older = written?.kind === COLLECTION ? this.large.unknownTo(this.address) : undefined;
-    if (older !== undefined) {
-      this.fail({ code: 'Refused', reason: `the node ${older} runs a version that has no collections` });
-      return;
-    }
     // The own replica has the new object then, and every further read here includes it. So the next turn may begin.
     if (this.#writes(view, asked) && written !== undefined && isLarge(this.node, written)) void this.#giveRows(written);
     else this.leave();

@@ -12,7 +12,7 @@ import { type Address, isElement } from '../../ring/address.js';
 import { readActor } from '../../version/actor.js';
 import { decodeObject, type ObjectBytes } from '../../version/codec.js';
 import { highestCounter, newestKind, siblingCount } from '../../version/encoded.js';
-import { COLLECTION, LARGE } from '../../version/kinds.js';
+import { LARGE } from '../../version/kinds.js';
 import { decodeHead } from '../../version/large-collection.js';
 import { isPast, NEVER_US } from '../../wire/forward-stamp.js';
 import type { Peer } from '../../wire/peer.js';
@@ -94,7 +94,6 @@ export class Turns implements RunsTurns {
     const only = written[0];
     if (context !== undefined || written.length !== 1) return false;
     if (isOfCommands && (only.value.length > OBJECT_ANSWERED_MAX || isLarge(node, only))) return false;
-    if (only.kind === COLLECTION && this.#collections().unknownTo(address) !== undefined) return false;
     const counter = datedBackUs ? counterDatedBack(node, address, local, datedBackUs) : hybridClock.next();
     identity.noteCounter(hybridClock.last);
     counters.coordinated_puts++;

@@ -52,14 +52,9 @@ export class UnreadTogether implements GathersUnread {
   };
 }
 
-/** Whether the own copy and one other are a read, and all who have the keys can take several at once. */
-function areCompared({ targets, n }: Placement, { r, durability }: KeyspaceRow): boolean {
-  if (r !== 2 || n === 1 || durability !== 'buffer') return false;
-  for (let place = 0; place < n; place++) {
-    const { peer } = targets[place];
-    if (peer?.comparesVersions() === false) return false;
-  }
-  return true;
+/** Whether the own copy and one other are a read. */
+function areCompared({ n }: Placement, { r, durability }: KeyspaceRow): boolean {
+  return r === 2 && n !== 1 && durability === 'buffer';
 }
 
 class UnreadStep implements ReplyHandler, Hedgeable {

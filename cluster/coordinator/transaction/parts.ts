@@ -3,10 +3,8 @@ import type { Failure } from '../../failure.js';
 import type { Target } from '../../placement/target.js';
 import type { Stamp } from '../../wire/forward-stamp.js';
 import type { Peer } from '../../wire/peer.js';
-import { knowsLeads, knowsRuns, lendsRows, takesTransactions, VERSION_MAX, VERSION_MIN } from '../../wire/versions.js';
 import { isPrimary, leadOf } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import { versionOfLead } from '../leading/earlier-versions.js';
 import { nobody } from './refusals.js';
 import type { WantedKey } from './taken.js';
 
@@ -16,16 +14,14 @@ export interface Part {
   readonly wanted: WantedKey[];
 }
 
-/** The keys by lead. Undefined: some lead is of a version that knows no transactions. Fails if a key has no reachable lead. */
-export function byLead(node: Coordination, wanted: readonly WantedKey[]): Part[] | Failure | undefined {
+/** The keys by lead. Fails if a key has no reachable lead. */
+export function byLead(node: Coordination, wanted: readonly WantedKey[]): Part[] | Failure {
   const parts = new Map<Target, WantedKey[]>();
   for (const one of wanted) {
     const lead = leadOf(node, one.address);
     if (lead === undefined) return nobody(node, one);
-    const version = lead.peer === undefined ? VERSION_MAX : versionOfLead(lead.peer);
-    if (!takesTransactions(version)) return undefined;
     const known = parts.get(lead);
-    const rows = whereRowsAre(node, one, lead, version);
+    const rows = whereRowsAre(node, one, lead);
     const isStrict = node.strict.covers(one.address);
     const key = { address: one.address, reads: one.reads || isStrict, rows, isStrict };
     if (known === undefined) parts.set(lead, [key]);
@@ -34,15 +30,10 @@ export function byLead(node: Coordination, wanted: readonly WantedKey[]): Part[]
   return [...parts].map(([lead, keys]) => ({ lead, wanted: keys }));
 }
 
-/** See `WantedKey.rows`. `version`: that of the lead. */
-function whereRowsAre(
-  node: Coordination,
-  { address }: WantedKey,
-  { peer }: Target,
-  version: number,
-): WantedKey['rows'] {
-  if (isPrimary(node, address)) return knowsRuns(version, 'list') ? 'own' : undefined;
-  return peer !== undefined && lendsRows(version) ? 'asked' : undefined;
+/** See `WantedKey.rows`. */
+function whereRowsAre(node: Coordination, { address }: WantedKey, { peer }: Target): WantedKey['rows'] {
+  if (isPrimary(node, address)) return 'own';
+  return peer === undefined ? undefined : 'asked';
 }
 
 /** What this node holds of these keys: where a lead holds the same, two replicas are read. */
@@ -52,7 +43,7 @@ export function heldOf(
   wanted: readonly WantedKey[],
 ): { readonly stamp?: Stamp; readonly wanted: readonly WantedKey[] } {
   // Who passes it on has a clock of its own.
-  const isKnown = knowsLeads(peer.version() ?? VERSION_MIN) && leads.via(peer.id) === undefined && leads.areAllWhole;
+  const isKnown = leads.via(peer.id) === undefined && leads.areAllWhole;
   if (!isKnown || wanted[0].isStrict === true) return { wanted };
   const atUs = world.clock.monotonicUs();
   const { process, withinMs } = forwarding;

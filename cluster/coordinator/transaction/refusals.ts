@@ -1,9 +1,7 @@
 /** Why a transaction does not begin to write. */
 import type { Failure } from '../../failure.js';
 import { countReachable } from '../../placement/target.js';
-import { type Address, elementsOf } from '../../ring/address.js';
-import { newestKind } from '../../version/encoded.js';
-import { COLLECTION } from '../../version/kinds.js';
+import type { Address } from '../../ring/address.js';
 import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../../wire/limits.js';
 import type { Coordination } from '../coordination.js';
 import type { ChangedKey, WantedKey } from './taken.js';
@@ -16,7 +14,7 @@ export function refusalOf(
 ): Failure | undefined {
   for (const each of changed) {
     const refused = areInReach ? undefined : unreachable(node, each.address);
-    const failure = refused ?? tooLong(node, each) ?? unknownSomewhere(node, each);
+    const failure = refused ?? tooLong(node, each);
     if (failure !== undefined) return failure;
   }
   return undefined;
@@ -43,12 +41,4 @@ function tooLong({ valueBytesMax }: Coordination, { address, object }: ChangedKe
   if (address.key.length + object.length <= mostBytes) return undefined;
   const reason = `it would write ${object.length} bytes in place of another value, and ${mostBytes} are possible: delete that first`;
   return { code: 'Refused', reason };
-}
-
-/** Why a collection can't be written: a node in the cluster does not know any. */
-function unknownSomewhere({ databases }: Coordination, { address, object }: ChangedKey): Failure | undefined {
-  const older = newestKind(object) === COLLECTION ? databases.missingAt(elementsOf(address.db)) : undefined;
-  return older === undefined
-    ? undefined
-    : { code: 'Refused', reason: `the node ${older} runs a version that has no collections` };
 }

@@ -51,8 +51,8 @@ async function runSome(node: Coordination, open: readonly Open[]): Promise<reado
     if (hindered.address !== undefined && (await node.strict.waits(hindered.address, first.sinceUs))) return open;
     return fail(node, open, hindered.failure);
   }
-  const transaction = wanted.length > TRANSACTION_KEYS_MAX ? undefined : Transaction.on(node, wanted);
-  if (transaction === undefined) return runWithout(node, open);
+  if (wanted.length > TRANSACTION_KEYS_MAX) return runWithout(node, open);
+  const transaction = Transaction.on(node, wanted);
   if ('code' in transaction) return fail(node, open, transaction);
   const mayWait = open.length === 1 && !transaction.hasLeads && !wanted.some(({ isGuess }) => isGuess);
   if (mayWait) return runOnTaken(node, open, transaction, await transaction.take());
@@ -64,14 +64,13 @@ async function runSome(node: Coordination, open: readonly Open[]): Promise<reado
     // Whoever has the named keys may need the guessed ones, and could not go on.
     const needed = open.flatMap(({ keys }) => keys.filter(({ isGuess }) => isGuess !== true));
     const next = Transaction.on(node, eachOnce(needed));
-    if (next === undefined) return runWithout(node, open);
     return 'code' in next ? fail(node, open, next) : runOnTaken(node, open, next, await next.take());
   }
   await Promise.all(apart.map((some) => runAll(node, some)));
   return [];
 }
 
-/** So many keys would hold up everybody. Or a node of the first release leads one: it knows no transactions. */
+/** Runs without locks: locking this many keys would block all other clients. */
 async function runWithout(node: Coordination, open: readonly Open[]): Promise<readonly Open[]> {
   if (open.length > 1) return runApart(node, open);
   await open[0].operation.run(undefined, true);

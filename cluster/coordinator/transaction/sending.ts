@@ -163,7 +163,7 @@ export class Sending {
   }
 
   #takesSome(peer: Peer): boolean {
-    return peer.reachable() && peer.takesTransactions() && !this.#lasts(this.#declined, peer.id);
+    return peer.reachable() && !this.#lasts(this.#declined, peer.id);
   }
 
   #lasts<K>(untilUs: Map<K, number>, key: K): boolean {

@@ -90,13 +90,10 @@ export class Transaction {
     this.#heldUs = this.#beganUs;
   }
 
-  /**
-   * Prepares a transaction on these keys, each named once. Undefined: some lead is of a version that knows none. Fails
-   * if a key has no reachable lead.
-   */
-  static on(node: Coordination, wanted: readonly WantedKey[]): Transaction | Failure | undefined {
+  /** Prepares a transaction on these keys, each named once. Fails if a key has no reachable leader. */
+  static on(node: Coordination, wanted: readonly WantedKey[]): Transaction | Failure {
     const parts = byLead(node, wanted);
-    if (parts === undefined || 'code' in parts) return parts;
+    if ('code' in parts) return parts;
     return new Transaction(
       node,
       parts.sort((a, b) => (a.lead.id < b.lead.id ? -1 : 1)),

@@ -4,20 +4,18 @@ import type { Failure } from '../../failure.js';
 import { inParts } from '../../in-parts.js';
 import type { Target } from '../../placement/target.js';
 import type { RowsToWrite } from '../../quorum/row-put.js';
-import { type Address, elementsOf } from '../../ring/address.js';
+import type { Address } from '../../ring/address.js';
 import { decodeObject } from '../../version/codec.js';
 import { decodeCollection, type Element, elementCount } from '../../version/collection.js';
 import { newestKind } from '../../version/encoded.js';
 import { keyExpiryMs } from '../../version/key-expiry.js';
 import { COLLECTION } from '../../version/kinds.js';
-import { lendsRows } from '../../wire/versions.js';
 import { OwnRows } from '../collections/collection-rows.js';
 import { writtenByLead } from '../collections/lead-rows.js';
 import { NEW_IN_RUNS_AT_ONCE, SMALL_BYTES_MAX } from '../collections/limits.js';
 import { type NewCollection, writeNew } from '../collections/new-collection.js';
 import { isPrimary } from '../coordinate.js';
 import type { Coordination } from '../coordination.js';
-import { versionOfLead } from '../leading/earlier-versions.js';
 import { ONE_VALUE_BYTES_MAX } from './limits.js';
 import type { ViewedKey, ViewedKeys } from './viewed-keys.js';
 
@@ -36,12 +34,11 @@ export function newCollectionIn(
   lead: Target,
   strictRows: RowsToWrite | undefined,
 ): Ahead | undefined {
-  const { databases, smallElementsMax } = node;
+  const { smallElementsMax } = node;
   const { address, object: before } = taken;
   if (lent !== undefined || object === null || object === before || newestKind(object) !== COLLECTION) return undefined;
   const [sibling, ...others] = decodeObject(object).siblings;
   if (sibling === undefined || others.length > 0 || opened?.isMissing === true) return undefined;
-  if (databases.missingAt(elementsOf(address.db)) !== undefined) return undefined;
   const rows = strictRows ?? writerOfRows(node, address, lead);
   if (rows === undefined) return undefined;
   const later = opened?.takeLater();
@@ -60,10 +57,10 @@ export function newCollectionIn(
   return { type, clock, expiryMs, elements: changed(elements, changes, later ?? []), rows };
 }
 
-/** Undefined: this node is no replica, and the lead is of an earlier release. */
+/** Undefined: this node is the leader, but no primary. */
 function writerOfRows(node: Coordination, address: Address, { peer }: Target): RowsToWrite | undefined {
   if (isPrimary(node, address)) return new OwnRows(node, address);
-  return peer !== undefined && lendsRows(versionOfLead(peer)) ? writtenByLead(node, peer, address) : undefined;
+  return peer && writtenByLead(node, peer, address);
 }
 
 /** Writes it, and leaves the head to the commit. */

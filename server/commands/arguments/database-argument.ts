@@ -19,9 +19,7 @@ export function databaseOf(server: Server, argument: Buffer): number | string {
   return rangeFault(server, Number(db)) ?? Number(db);
 }
 
-/** Why clients can't have the database with this number now. */
-export function rangeFault({ config, node }: Server, db: number): string | undefined {
-  if (db < 0 || db >= config.databases) return OUT_OF_RANGE;
-  const older = node.databases.missingAt(node.databases.stored(db));
-  return older === undefined ? undefined : `${OUT_OF_RANGE}: the node ${older} runs an older version, which has fewer`;
+/** Redis's error if no database has this number. */
+export function rangeFault({ config }: Server, db: number): string | undefined {
+  return db < 0 || db >= config.databases ? OUT_OF_RANGE : undefined;
 }

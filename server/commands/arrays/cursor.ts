@@ -8,7 +8,7 @@ import { SYNTAX_ERROR, wrongArity } from '../errors.js';
 import { onKey } from '../on-key.js';
 import { writeRange } from './elements.js';
 import { INVALID_INDEX, type IndexRange, writeIndex } from './indexes.js';
-import { making, onArray } from './on-array.js';
+import { onArray } from './on-array.js';
 
 function ringSizeOf(args: readonly Buffer[]): bigint | string {
   const size = parseInt64(args[2]);
@@ -81,39 +81,35 @@ const lastItems = onArray({
 });
 
 export const arrayCursorCommands: readonly CommandRow[] = [
-  making(
-    onKey(ARRAY, {
-      name: 'arinsert',
-      summary: 'Set values of an array from its cursor on, and move the cursor',
-      *run(array, { args, out }) {
-        const first = array.next;
-        const last = first + BigInt(args.length - 3);
-        if (last > INDEX_MAX) return 'ERR insert index overflow';
-        yield* eachOf(args.slice(2).entries(), ([at, value]) => array.set(first + BigInt(at), value));
-        array.seek(last + 1n);
-        writeIndex(out, last);
-        return undefined;
-      },
-    }),
-  ),
-  making(
-    onArray({
-      name: 'arring',
-      summary: 'Insert values into an array that wraps around at a size',
-      parse: ringSizeOf,
-      *run(array, size, { args, out }) {
-        yield* resize(array, size);
-        let { next } = array;
-        yield* eachOf(args.slice(3), (value) => {
-          next %= size;
-          array.set(next++, value);
-        });
-        array.seek(next);
-        writeIndex(out, next - 1n);
-        return undefined;
-      },
-    }),
-  ),
+  onKey(ARRAY, {
+    name: 'arinsert',
+    summary: 'Set values of an array from its cursor on, and move the cursor',
+    *run(array, { args, out }) {
+      const first = array.next;
+      const last = first + BigInt(args.length - 3);
+      if (last > INDEX_MAX) return 'ERR insert index overflow';
+      yield* eachOf(args.slice(2).entries(), ([at, value]) => array.set(first + BigInt(at), value));
+      array.seek(last + 1n);
+      writeIndex(out, last);
+      return undefined;
+    },
+  }),
+  onArray({
+    name: 'arring',
+    summary: 'Insert values into an array that wraps around at a size',
+    parse: ringSizeOf,
+    *run(array, size, { args, out }) {
+      yield* resize(array, size);
+      let { next } = array;
+      yield* eachOf(args.slice(3), (value) => {
+        next %= size;
+        array.set(next++, value);
+      });
+      array.seek(next);
+      writeIndex(out, next - 1n);
+      return undefined;
+    },
+  }),
   onKey(ARRAY, {
     name: 'arnext',
     summary: 'Get the index that ARINSERT takes next',

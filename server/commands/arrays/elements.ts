@@ -18,7 +18,7 @@ import {
   writePair,
   writeValue,
 } from './indexes.js';
-import { making, onArray } from './on-array.js';
+import { onArray } from './on-array.js';
 
 /** As in Redis: holes are answered too, so a short request could ask for any length. */
 const RANGE_MAX = 1_000_000n;
@@ -64,32 +64,28 @@ export function* writeRange(out: ReplyBuffer, array: SparseArray, { start, end }
 }
 
 export const arrayElementCommands: readonly CommandRow[] = [
-  making(
-    onArray({
-      name: 'arset',
-      summary: 'Set values of an array, from an index on',
-      parse: firstIndexOf,
-      *run(array, first, { args, out }) {
-        const { size } = array;
-        yield* eachOf(args.slice(3).entries(), ([at, value]) => array.set(first + BigInt(at), value));
-        out.integer(array.size - size);
-        return undefined;
-      },
-    }),
-  ),
-  making(
-    onArray({
-      name: 'armset',
-      summary: 'Set values of an array, each at its index',
-      parse: pairedIndexes('armset', 2),
-      *run(array, indexes, { args, out }) {
-        const { size } = array;
-        yield* eachOf(indexes.entries(), ([at, index]) => array.set(index, args[3 + 2 * at]));
-        out.integer(array.size - size);
-        return undefined;
-      },
-    }),
-  ),
+  onArray({
+    name: 'arset',
+    summary: 'Set values of an array, from an index on',
+    parse: firstIndexOf,
+    *run(array, first, { args, out }) {
+      const { size } = array;
+      yield* eachOf(args.slice(3).entries(), ([at, value]) => array.set(first + BigInt(at), value));
+      out.integer(array.size - size);
+      return undefined;
+    },
+  }),
+  onArray({
+    name: 'armset',
+    summary: 'Set values of an array, each at its index',
+    parse: pairedIndexes('armset', 2),
+    *run(array, indexes, { args, out }) {
+      const { size } = array;
+      yield* eachOf(indexes.entries(), ([at, index]) => array.set(index, args[3 + 2 * at]));
+      out.integer(array.size - size);
+      return undefined;
+    },
+  }),
   onKey(ARRAY, {
     name: 'arget',
     summary: 'Get the value at an index of an array',

@@ -95,8 +95,6 @@ function areShort(server: Server, requests: readonly Buffer[][]): boolean {
     if (row === undefined || LEFT_ALONE.includes(row.name) || !answersAtOnce(row)) return false;
     words += args.length;
   }
-  // A node of the first release knows no transactions. The commands then ask the cluster one after the other.
-  for (const peer of server.node.peers.values()) if (!peer.takesTransactions()) return false;
   return words <= KEYS_AT_ONCE;
 }
 

@@ -50,7 +50,7 @@ async function reportOf(server: Server): Promise<StatusReport> {
   const ofCluster = readInfo(`${infoText(server, ['members'])}${clusterInfoText(mapOf(server))}`);
   const view = { info: new Map([...(answers.get(id)?.info ?? []), ...ofCluster]), transfers: [], users: undefined };
   const known = statusOf(`${host}:${port}`, view, answers, new Date(server.clock.nowMs()));
-  // A node of an older version has answered too, though with nothing.
+  // An empty answer also shows that the node is up.
   const nodes = known.nodes.map((node) => (older.some((one) => one === node.id) ? { ...node, answered: true } : node));
   const facts = { ...known, nodes };
   const views = Object.fromEntries([...told].map(([node, answer]) => [node, answer.view]));

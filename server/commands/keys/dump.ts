@@ -16,7 +16,6 @@ import type { Server } from '../../server.js';
 import { absoluteExpiryMs } from '../arguments/expiry.js';
 import { refusesKey } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
-import { newArrayFault } from '../arrays/on-array.js';
 import { type CommandRow, type Handler, refuse } from '../command.js';
 import { NOT_AN_INTEGER, refusesFailure, SYNTAX_ERROR, wrongArity } from '../errors.js';
 import { keepsSiblings, readable, shownAt } from '../shown-sibling.js';
@@ -197,8 +196,6 @@ function* restorable(
   const given = yield* restoring(args[3], max, server.clock.nowMs());
   if (given === 'too long') return tooLong(max);
   if (typeof given === 'string') return FAULTS[given];
-  const fault = given.type === 'array' ? newArrayFault(server) : undefined;
-  if (fault !== undefined) return fault;
   const nowMs = server.clock.nowMs();
   if (given.type !== 'string' && given.isOver) return { value: given, expiryMs: undefined };
   if (ttl === 0n) return { value: given, expiryMs: NEVER };

@@ -64,7 +64,7 @@ export function glance(call: Call, done: (shown: Shown | undefined) => void): vo
     const answered: CommandDone = (failed, answer) => {
       if (refusesFailure(server, slot, failed)) return;
       const sample = answer && decodeSample(answer);
-      // The key has become something else meanwhile, or its lead is of an older version.
+      // The key has become something else meanwhile.
       if (sample === undefined) getWhole(session, address, show);
       else done({ value: sample.collection, isCollection: true, writtenUs, count: sample.count });
     };

@@ -76,7 +76,6 @@ export function* putCollection(
 ): Steps<boolean | Failure> {
   const words = [FUNCTION, address.key, replaces ? '' : 'NX', String(expiryMs), collection];
   const answer = yield* functionStep(keys, address, words);
-  // A node of an earlier release knows no collections.
   if ('error' in answer) return { code: 'NotApplicable', reason: answer.error.replace(/^ERR /, '') };
   return 'code' in answer ? answer : answer.toString('latin1') === WRITTEN;
 }

@@ -23,7 +23,7 @@ export function readDumped(
 ): void {
   getLarge(keys, address, 'dump', (failure, object, answer) => {
     if (answer?.[0] === DUMPED) return done(undefined, decodeDumped(keptOf(answer)), object);
-    // A node of an earlier release answers with all elements.
+    // A collection that has become small meanwhile is answered with all its elements.
     const stored = answer ? { value: answer, isCollection: true } : shownOf(server, address, readable(server, object));
     done(failure, stored && dumpedOf(stored, server.clock.nowMs()), object);
   });

@@ -50,7 +50,7 @@ export const readOfGroup = onGroup((stream, group, asked) => {
   else readAgain(stream, group, id, asked);
 });
 
-/** The name of `claimOfGroup`. A node that does not know it says so, and nobody gets entries without the times that belong to them. */
+/** The name of `claimOfGroup`. */
 export const CLAIM = 'xreadgroup claim';
 
 /**

@@ -7,7 +7,7 @@ import { KeyImport } from '../../../server/dump-files/import-keys.js';
 import { NodeClient } from '../../../server/dump-files/node-client.js';
 import { FileParser } from '../../../server/rdb/file-parser.js';
 import { sealed } from '../../../server/rdb/payload.js';
-import { dumped, restored } from '../../../server/rdb/value-payload.js';
+import { restored } from '../../../server/rdb/value-payload.js';
 import { RDB_VERSION } from '../../../server/rdb/versioned-payload.js';
 import { bulk, LiveServer } from './live-server.js';
 
@@ -126,24 +126,6 @@ test('a payload whose array is empty, has an index twice or one that is too high
   t.is(of(1, 1, ...highest, 5, ...element), 'data');
   t.is(of(1, 0, 5, 4, 1, 97), 'data');
 });
-
-test.serial(
-  'no command makes an array before the upgrade is over, also not in a transaction or a script',
-  async (t) => {
-    const client = await clientOf(t, await started(t, { protocolVersionMax: 10 }));
-    const payload = dumped({ type: 'array', words: [Buffer.alloc(8), Buffer.from('a')] });
-    const refusal = /ERR arrays can't be written until all nodes are upgraded: this node has protocol-version-max 10/;
-    for (const line of ['ARSET k 0 a', 'ARMSET k 0 a', 'ARINSERT k a', 'ARRING k 2 a']) {
-      t.regex(String(await client.ask(...line.split(' '))), refusal);
-    }
-    t.regex(String(await client.ask('RESTORE', 'k', '0', payload)), refusal);
-    t.regex(String(await client.ask('EVAL', "return redis.call('arset', KEYS[1], 0, 'a')", '1', 'k')), refusal);
-    await client.ask('MULTI');
-    await client.ask('ARSET', 'k', '0', 'a');
-    t.regex(String(await client.ask('EXEC')), refusal);
-    t.is(await client.ask('EXISTS', 'k'), 0);
-  },
-);
 
 test.serial('ARGREP ends where a matcher that goes back would not, and refuses what would take too long', async (t) => {
   const client = await clientOf(t, await started(t));

@@ -8,6 +8,8 @@ import type { RowGroup } from '../../../cluster/version/row-group.js';
 import { FieldReader } from '../../../cluster/wire/byte-fields.js';
 import { decodeStamp, STAMP_BYTES } from '../../../cluster/wire/forward-stamp.js';
 import type { Peer, ReplyHandler } from '../../../cluster/wire/peer.js';
+import { QUERY_KIND } from '../../../cluster/wire/queries.js';
+import { VERSION_MAX } from '../../../cluster/wire/versions.js';
 
 type FailReason = 'unreachable' | 'timeout' | 'refused';
 
@@ -186,9 +188,8 @@ export class FakePeer {
   /** When it was asked last, as far as coordinators hear. */
   lastAskedUs = 0;
   actorId: ActorId | undefined;
-  protocolVersion: number | undefined;
-  /** Whether it knows PUT_COMPARED, PUT_TOGETHER and the question about versions. */
-  comparing = true;
+  /** Undefined: there has been no link yet. */
+  protocolVersion: number | undefined = VERSION_MAX;
   readonly puts: SentPut[] = [];
   readonly groups: SentGroup[] = [];
   readonly gets: SentGet[] = [];
@@ -213,26 +214,6 @@ export class FakePeer {
 
   version(): number | undefined {
     return this.protocolVersion;
-  }
-
-  comparesPuts(): boolean {
-    return this.comparing;
-  }
-
-  comparesVersions(): boolean {
-    return this.comparing;
-  }
-
-  putsTogether(): boolean {
-    return this.comparing;
-  }
-
-  knowsRuns(): boolean {
-    return this.comparing;
-  }
-
-  takesTransactions(): boolean {
-    return this.comparing;
   }
 
   onReachableChange(callback: (reachable: boolean) => void): void {
@@ -366,6 +347,14 @@ export class FakePeer {
     if (this.#fails(handler)) return;
     this.order.push('query');
     this.queries.push(new SentBody(handler, this.asPeer(), Buffer.from(body)));
+  }
+
+  /** Answers each pending read of one key, as a GET or as a comparison of versions: this peer holds the same version. */
+  replySameToReads(): void {
+    for (const get of this.gets) if (!get.isAnswered) get.replySame();
+    for (const query of this.queries) {
+      if (!query.isAnswered && query.body[0] === QUERY_KIND.sameVersions) query.reply(Buffer.of(1));
+    }
   }
 
   #fails(handler: ReplyHandler): boolean {

@@ -4,7 +4,6 @@ import {
   decodeReply,
   encodeRequest,
   type ForwardedRequest,
-  KIND_INCREMENTS,
 } from '../../../cluster/coordinator/asking/forwarded.js';
 import { bitfieldChange } from '../../../cluster/coordinator/changes/bitfield.js';
 import { appendChange, setBitChange, setRangeChange } from '../../../cluster/coordinator/changes/string-operations.js';
@@ -21,7 +20,6 @@ import { encodeStamp } from '../../../cluster/wire/forward-stamp.js';
 import { KEY_BYTES_MAX, QUIET_LINES_MAX } from '../../../cluster/wire/limits.js';
 import type { Inbound } from '../../../cluster/wire/peer-service.js';
 import { QUERY_KIND, Queries } from '../../../cluster/wire/queries.js';
-import { VERSION_MAX } from '../../../cluster/wire/versions.js';
 import { addressAt } from '../address-at.js';
 import { PARTITIONS } from '../replica/opened-replica.js';
 import { valuesOf } from './fake-peer.js';
@@ -51,7 +49,6 @@ class Replies implements Inbound {
   readonly forwards: [number, Buffer][] = [];
   readonly declined: number[] = [];
   readonly remoteAddress = 'there:1';
-  readonly version = VERSION_MAX;
 
   constructor(readonly peerId = 'f'.repeat(40) as NodeId) {}
 
@@ -527,11 +524,4 @@ test('nothing of a frame that is cut off is done, and each of its operations is 
     t.deepEqual(replies.declined, [1, 2]);
   }
   t.is(scripted.held('a'), null);
-});
-
-test('increments that a node of an earlier version asks for together are declined', async (t) => {
-  const { requests, replies } = await open();
-  const stamp = encodeStamp({ process: 7, sentUs: 0, withinMs: FORWARD_WITHIN_MS });
-  requests.forward(replies, 1, Buffer.concat([stamp, Buffer.of(KIND_INCREMENTS), Buffer.alloc(8)]));
-  t.deepEqual(replies.declined, [1]);
 });

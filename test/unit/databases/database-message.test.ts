@@ -7,8 +7,8 @@ import {
   encodeAnswer,
   encodeQuestion,
   encodeRow,
+  NOT_STORED,
   ONCE_STORED,
-  TOO_FAR_AHEAD,
 } from '../../../cluster/databases/database-message.js';
 import { flushed, swapped, UNTOUCHED } from '../../../cluster/databases/database-state.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
@@ -29,8 +29,8 @@ const REST_BYTES = '00'.repeat(8 * 112) + Array.from({ length: 112 }, (_, at) =>
 
 test('a question, an answer and a row are the bytes that were drawn', (t) => {
   t.is(encodeQuestion({ when: ONCE_STORED, state: STATE }).toString('hex'), `01${STATE_BYTES}${REST_BYTES}`);
-  const answer = encodeAnswer({ verdict: TOO_FAR_AHEAD, counter: COUNTER, state: STATE });
-  t.is(answer.toString('hex'), `0100401e18240a0600${STATE_BYTES}${REST_BYTES}`);
+  const answer = encodeAnswer({ verdict: NOT_STORED, counter: COUNTER, state: STATE });
+  t.is(answer.toString('hex'), `0200401e18240a0600${STATE_BYTES}${REST_BYTES}`);
   const swept = UNTOUCHED.watermarks.map((_, db) => (db === 15 ? COUNTER : 0));
   const sweptBytes = `${'00'.repeat(8 * 15)}00401e18240a0600`;
   t.is(
@@ -43,7 +43,7 @@ test('what was written is read, whatever a later version has put behind it', (t)
   const later = Buffer.from('later');
   const question = { when: ONCE_STORED, state: STATE };
   t.deepEqual(decodeQuestion(Buffer.concat([encodeQuestion(question), later])), question);
-  const answer = { verdict: TOO_FAR_AHEAD, counter: COUNTER, state: STATE };
+  const answer = { verdict: NOT_STORED, counter: COUNTER, state: STATE };
   t.deepEqual(decodeAnswer(Buffer.concat([encodeAnswer(answer), later])), answer);
   const row = { state: STATE, swept: UNTOUCHED.watermarks };
   t.deepEqual(decodeRow(encodeRow(row)), row);
@@ -57,8 +57,6 @@ test('any of the databases may be flushed, swept and swapped', (t) => {
 });
 
 test('what a node wrote that knew sixteen databases is read, and the others are as they were at first', (t) => {
-  t.deepEqual(decodeQuestion(Buffer.from(`01${STATE_BYTES}`, 'hex'))?.state, STATE);
-  t.deepEqual(decodeAnswer(Buffer.from(`0100401e18240a0600${STATE_BYTES}`, 'hex'))?.state, STATE);
   const row = decodeRow(Buffer.from(STATE_BYTES + '00'.repeat(8 * 16), 'hex'));
   t.deepEqual(row, { state: STATE, swept: UNTOUCHED.watermarks });
 });

@@ -4,7 +4,6 @@ import { DATABASE_ROW, loadDatabases } from '../../../cluster/databases/database
 import { UNTOUCHED } from '../../../cluster/databases/database-state.js';
 import { Databases } from '../../../cluster/databases/databases.js';
 import type { World } from '../../../cluster/ports/world.js';
-import { elementsOf } from '../../../cluster/ring/address.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import { KeptRow } from '../../../cluster/storage/kept-row.js';
 import { type MemoryDisk, MemoryStore } from '../../../cluster/storage/memory-store.js';
@@ -75,7 +74,6 @@ class Node {
       id: other.id,
       address: { host: 'there', port: 17_001 },
       reachable: () => link.up,
-      version: () => 5,
       query,
     } as unknown as Peer;
     this.peers.push(peer);
@@ -180,19 +178,6 @@ test('a question that timed out is asked again for as long as the peer can be re
   t.is(link.asked, 4, 'to hear twice more, and to tell');
   link.up = false;
   t.is(typeof (await a.flush(0)), 'number', 'who can not be reached is not waited for');
-});
-
-test('a database that an older version does not have is missing at the nodes that run it', async (t) => {
-  const world = new ManualWorld();
-  const [a, b] = pair([await Node.start(world, 'a0'), await Node.start(world, 'b0')]);
-  t.is(a.databases.missingAt(127), undefined);
-  a.linkTo(b);
-  t.is(a.databases.missingAt(15), undefined);
-  t.is(a.databases.missingAt(16), 'there:17001');
-  t.is(a.databases.missingAt(elementsOf(0)), 'there:17001', 'nor does it have elements');
-  t.true(a.databases.knownTo(b.id, 15));
-  t.false(a.databases.knownTo(b.id, elementsOf(0)));
-  t.is(world.log.lines.filter(({ message }) => message === 'a partition can not be given to a node').length, 1);
 });
 
 test('a flush by a node whose clock is years ahead, or years behind, is taken at once', async (t) => {

@@ -23,13 +23,11 @@ class Link {
   constructor(
     readonly from: Node,
     readonly to: () => Node,
-    readonly protocol: number,
   ) {
     this.id = to().id;
   }
 
   reachable = (): boolean => this.isUp;
-  version = (): number => this.protocol;
 
   onReachableChange(callback: (isUp: boolean) => void): void {
     this.#callbacks.push(callback);
@@ -51,7 +49,6 @@ class Link {
       handler.failed(peer, 'unreachable');
       return;
     }
-    if (this.protocol < 6) throw new Error('an older node is asked');
     const body = Buffer.from(question.subarray(1));
     if (body.readUInt8(0) === 3) this.frames++;
     const { timers } = this.from.world;
@@ -138,18 +135,18 @@ class Node implements Audience {
 
   added: (peer: Peer) => void = () => undefined;
 
-  linkTo(other: Node, protocol = 6): Link {
-    const link = new Link(this, () => other, protocol);
+  linkTo(other: Node): Link {
+    const link = new Link(this, () => other);
     this.links.push(link);
     this.added(link as unknown as Peer);
     return link;
   }
 }
 
-async function pair(protocol = 6) {
+async function pair() {
   const world = new ManualWorld();
   const [publisher, subscriber] = [new Node(world, 'a'), new Node(world, 'b')];
-  const [there, back] = [publisher.linkTo(subscriber, protocol), subscriber.linkTo(publisher, protocol)];
+  const [there, back] = [publisher.linkTo(subscriber), subscriber.linkTo(publisher)];
   const settle = () => world.timers.advance(SETTLED_MS);
   return { world, publisher, subscriber, there, back, settle };
 }
@@ -253,17 +250,6 @@ test('subscribers at a node that is away do not count until it is back', async (
   t.deepEqual(counts(), [0, 0, 0, 0]);
   there.turn(true);
   t.deepEqual(counts(), [1, 1, 1, 1]);
-});
-
-test('a node of an older release is neither told nor sent anything', async (t) => {
-  const { publisher, subscriber, there, back, settle } = await pair(5);
-  there.turn(true);
-  back.turn(true);
-  await settle();
-  await subscriber.subscribe('channel', CHANNEL);
-  t.is(publisher.publish('x'), 0);
-  await settle();
-  t.deepEqual(subscriber.heard, []);
 });
 
 test('publishers wait while a node does not keep up, and go on when it does or is away', async (t) => {

@@ -33,11 +33,6 @@ function verdict(others: readonly (NodeState | undefined)[], isOver = true): Ver
   return judge(others, { sinceMs: SINCE_MS, graceMs: GRACE_MS, isOver }, CLOCK);
 }
 
-/** Nodes of earlier versions do not tell when they forgot deletions. */
-function earlier(...others: (Past | undefined)[]): Verdict {
-  return verdict(others.map((past) => past && { ...past, forgotMs: undefined }));
-}
-
 function forgot(past: Past, forgotMs: number): NodeState {
   return { ...past, forgotMs };
 }
@@ -77,28 +72,12 @@ test('what was forgotten within moments of the last sign of life this node had s
 });
 
 test('a node has served for as long as it was up and settled since this one went away', (t) => {
-  const served = (past: Past): number => servedMs({ ...past, forgotMs: undefined }, SINCE_MS, CLOCK);
+  const served = (past: Past): number => servedMs(forgot(past, 0), SINCE_MS, CLOCK);
   t.is(served(UP), 10_000);
   t.is(served(AWAY_TOO), 200);
   t.is(served(AWAY_STILL), 0);
   t.is(served(BACK_BEFORE), 5_000);
   t.is(served(WENT_LATER), 5_000);
-});
-
-test('a node of an earlier version can have forgotten something if it has served for as long as the grace', (t) => {
-  t.is(earlier(UP, undefined), 0);
-  t.is(earlier(BACK_BEFORE, UP), 1);
-  t.is(earlier(AWAY_TOO, BACK_BEFORE), 1);
-  t.is(earlier(WENT_LATER, AWAY_TOO), 'wait', 'it knows, and will tell');
-  t.is(earlier({ ...UP, servesSinceMs: NOW_MS - GRACE_MS, awayFromMs: 5_000 }), 0);
-  t.is(earlier({ ...UP, servesSinceMs: NOW_MS - GRACE_MS + 1, awayFromMs: 5_000 }), 'valid');
-});
-
-test('where such nodes are among them, all others have to answer', (t) => {
-  t.is(earlier(AWAY_TOO, AWAY_STILL), 'valid');
-  t.is(earlier(AWAY_TOO, undefined), 'wait');
-  t.is(earlier(AWAY_STILL, NEW), 'valid');
-  t.is(earlier(), 'valid', 'no other node holds the key');
 });
 
 test('an answer is read as it was given, and a cut one says nothing', (t) => {
@@ -107,13 +86,7 @@ test('an answer is read as it was given, and a cut one says nothing', (t) => {
   answer('a'.repeat(40) as NodeId, Buffer.alloc(0), (reply) => {
     t.deepEqual(readNodeState(reply, 0 as Partition, 2), states[0]);
     t.deepEqual(readNodeState(reply, 1 as Partition, 2), states[1]);
-    const asBefore = reply.subarray(0, 8 + 2 * 16);
-    t.deepEqual(readNodeState(asBefore, 1 as Partition, 2), {
-      ...forgot(AWAY_STILL, 0),
-      bornMs: 7,
-      forgotMs: undefined,
-    });
-    t.is(readNodeState(asBefore.subarray(0, -1), 1 as Partition, 2), undefined);
+    t.is(readNodeState(reply.subarray(0, -1), 1 as Partition, 2), undefined);
     t.is(readNodeState(Buffer.alloc(0), 0 as Partition, 2), undefined);
   });
 });
@@ -128,12 +101,12 @@ test('the bytes of an answer are those that other versions read', (t) => {
 test('where all have started over, one of them finds that what it had is valid: no two wait for each other', (t) => {
   const wentMs = fc.integer({ min: 0, max: NOW_MS });
   fc.assert(
-    fc.property(fc.array(fc.tuple(wentMs, fc.boolean()), { minLength: 2, maxLength: 5 }), (all) => {
+    fc.property(fc.array(wentMs, { minLength: 2, maxLength: 5 }), (all) => {
       // As a node tells of a partition that it has yet to settle. What it has forgotten was before it went away.
-      const stateOf = ([awayFromMs, tells]: readonly [number, boolean]): NodeState => {
-        return { bornMs: 0, awayFromMs, servesSinceMs: undefined, forgotMs: tells ? awayFromMs : undefined };
+      const stateOf = (awayFromMs: number): NodeState => {
+        return { bornMs: 0, awayFromMs, servesSinceMs: undefined, forgotMs: awayFromMs };
       };
-      const verdicts = all.map(([sinceMs], at) => {
+      const verdicts = all.map((sinceMs, at) => {
         const others = all.filter((_, other) => other !== at).map(stateOf);
         return judge(others, { sinceMs, graceMs: GRACE_MS, isOver: false }, CLOCK);
       });

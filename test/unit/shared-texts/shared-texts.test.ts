@@ -37,8 +37,7 @@ class Node {
     return new Node(world, id.repeat(20) as NodeId, store, await world.timers.until(loadTexts(store, 'libraries')));
   }
 
-  /** A link to `other`, which may be of a version that knows no libraries. */
-  linkTo(other: Node, knowsLibraries = true): void {
+  linkTo(other: Node): void {
     const link = { isUp: true };
     const query = (handler: ReplyHandler, question: Buffer): void => {
       if (question.readUInt8(0) !== QUERY_KIND.libraries) throw new Error('another question');
@@ -47,8 +46,7 @@ class Node {
       };
       this.world.timers.after(1, () => {
         if (!link.isUp) handler.failed(peer, 'unreachable');
-        else if (knowsLibraries) other.libraries.answer(this.id, question.subarray(1), answer);
-        else answer(Buffer.alloc(0));
+        else other.libraries.answer(this.id, question.subarray(1), answer);
       });
     };
     const address = { host: 'there', port: 17_001 };
@@ -162,15 +160,6 @@ test('libraries that are too large together are refused, and one can still be de
   t.like(await node.change({ b: 'x'.repeat(10) }), { code: 'Refused' });
   t.deepEqual(Object.keys(node.known), ['a']);
   t.is(await node.change({ a: undefined }), undefined);
-});
-
-test('a node of a version without libraries holds nobody up', async (t) => {
-  const world = new ManualWorld();
-  const [a, old] = [await Node.start(world, 'a0'), await Node.start(world, 'b0')];
-  a.linkTo(old, false);
-  t.is(await a.change({ a: 'one' }), undefined);
-  await world.timers.until(a.libraries.hearAll());
-  t.deepEqual(a.known, { a: 'one' });
 });
 
 test('a store that fails is said, and what is known gets there when it writes again', async (t) => {

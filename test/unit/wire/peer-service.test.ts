@@ -131,18 +131,6 @@ test('a member that breaks a rule is told, logged and dropped', async (t) => {
   }
 });
 
-test('a dialler without a common version is told so, and the log says it too', async (t) => {
-  const { world } = await listening();
-  const { link, state } = stranger(world);
-  const older = new DiallingHandshake({ ...DIALLER, versionMin: 1, versionMax: 4 }, DIALLER_NONCE, LISTENER.nodeId);
-  link.write(frameOf(HELLO, 0, Buffer.from(older.hello())));
-  world.settle();
-  const reason = /no common protocol version: one side speaks 1 to 4, the other 5 to 5/;
-  t.regex(state.heard.toString('latin1'), reason);
-  t.regex(world.logText(), reason);
-  t.not(state.closed, '');
-});
-
 test('a stranger may not send long frames, and is not answered', async (t) => {
   const { world } = await listening();
   const { link, state } = stranger(world);

@@ -1,15 +1,11 @@
 import test from 'ava';
 import type { NodeId } from '../../../cluster/ring/ring.js';
-import { FrameDecoder } from '../../../cluster/wire/frames.js';
-import { ListeningHandshake, type Party } from '../../../cluster/wire/handshake.js';
+import type { Party } from '../../../cluster/wire/handshake.js';
 import { AS_LEAD, OUTSTANDING_MAX, TURN_BATCH_MAX } from '../../../cluster/wire/limits.js';
-import { appendWhole, PUT } from '../../../cluster/wire/messages.js';
-import { OutBuffer } from '../../../cluster/wire/out-buffer.js';
 import { addressAt } from '../address-at.js';
-import type { FakeWorld } from './fake-world.js';
 import { OBJECT } from './golden.js';
 import { ADDRESS, Heard, Pair } from './pair.js';
-import { DIALLER, LISTENER, LISTENER_NONCE } from './parties.js';
+import { DIALLER, LISTENER } from './parties.js';
 
 const TARGET = 'cc'.repeat(20) as NodeId;
 
@@ -103,48 +99,6 @@ test('how long the queue of a peer is does not count the requests of this turn, 
   t.is(peer.queueAhead(), 3);
   for (let i = 0; i < TURN_BATCH_MAX + 5; i++) peer.get(heard, addressAt(8, 0, 'key'), 0);
   t.is(peer.queueAhead(), 8);
-});
-
-/** Listens as a node of version 5: after the handshake it only keeps what it is sent. */
-async function listenAsOlder(world: FakeWorld): Promise<number[]> {
-  const kinds: number[] = [];
-  await world.network.listen(ADDRESS, (link) => {
-    const handshake = new ListeningHandshake(LISTENER, LISTENER_NONCE);
-    const frame = (kind: number, _id: number, bytes: Buffer, start: number, end: number): undefined => {
-      if (kind >= PUT) {
-        kinds.push(kind);
-        return;
-      }
-      const step = handshake.receive(kind, bytes.subarray(start, end));
-      if (step.step === 'refuse' || step.body === undefined) throw new Error('the handshake failed');
-      const out = new OutBuffer();
-      appendWhole(out, step.kind, 0, step.body);
-      link.write(Buffer.from(out.bytes.subarray(0, out.length)));
-    };
-    const decoder = new FrameDecoder({ frame }, 2 ** 20);
-    return {
-      opened: () => undefined,
-      received: (chunk) => {
-        decoder.feed(chunk);
-      },
-      closed: () => undefined,
-    };
-  });
-  return kinds;
-}
-
-test('a peer of an older version is not asked for a database that it does not have', async (t) => {
-  const { peer, world } = new Pair();
-  const kinds = await listenAsOlder(world);
-  peer.start();
-  world.settle();
-  const heard = new Heard();
-  peer.put(heard, addressAt(9, 16, 'k'), 2, OBJECT, OBJECT.length);
-  peer.get(heard, addressAt(9, 16, 'k'), 0);
-  t.deepEqual(heard.lines, ['refused', 'refused']);
-  peer.put(heard, addressAt(9, 15, 'k'), 2, OBJECT, OBJECT.length);
-  world.settle();
-  t.deepEqual(kinds, [PUT]);
 });
 
 test('a get is answered with the same version, nothing or a refusal', async (t) => {

@@ -4,7 +4,6 @@ import { commandsOf, encodeAnswers } from '../../../../cluster/coordinator/chang
 import { ASK_AGAIN_MS } from '../../../../cluster/coordinator/collections/limits.js';
 import type { LongRead } from '../../../../cluster/coordinator/keys.js';
 import type { Failure } from '../../../../cluster/failure.js';
-import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
 import { addressAt } from '../../address-at.js';
 import { PARTITIONS } from '../../replica/opened-replica.js';
 import { partitionOfSlot, RUN_AGAIN_MS, ScriptedNode, SLOT_OF_OTHERS } from '../scripted-node.js';
@@ -27,7 +26,6 @@ function failing(failure: Failure): Buffer {
 /** A client whose first command is under way to peer 2, while `waiting` wait behind it. */
 async function open(waiting: readonly string[]) {
   const scripted = await ScriptedNode.open({ nodes: 4 });
-  for (const peer of scripted.peers) peer.protocolVersion = VERSION_MAX;
   const { session } = scripted.openClient();
   const address = addressAt(partitionOfSlot(SLOT_OF_OTHERS), 0, 'k');
   const heard: string[] = [];

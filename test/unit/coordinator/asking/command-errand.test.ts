@@ -3,7 +3,6 @@ import { decodeRequest, encodeReply } from '../../../../cluster/coordinator/aski
 import { commandsOf, encodeAnswers } from '../../../../cluster/coordinator/changes/command.js';
 import { BATCHES_UNDER_WAY_MAX, COMMANDS_A_TURN_MAX } from '../../../../cluster/coordinator/collections/limits.js';
 import type { LongRead } from '../../../../cluster/coordinator/keys.js';
-import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
 import { addressAt } from '../../address-at.js';
 import { PARTITIONS } from '../../replica/opened-replica.js';
 import { partitionOfSlot, ScriptedNode, SLOT_OF_PEER } from '../scripted-node.js';
@@ -14,7 +13,6 @@ const SHARED: LongRead = { isNext: false, isShared: true };
 async function open() {
   const scripted = await ScriptedNode.open();
   const lead = scripted.peer(0);
-  lead.protocolVersion = VERSION_MAX;
   const heard: string[] = [];
   let clients = 0;
   const ask = (key: string, words: readonly string[], read?: LongRead): void => {

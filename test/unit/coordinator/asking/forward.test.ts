@@ -52,6 +52,7 @@ test('an operation whose coordinator goes away is run again at the next primary,
     client.get('a');
     client.put('b', 'v');
     client.modify('c', DELETE);
+    await scripted.advance(0);
     scripted.peer(2).up = false;
     for (const sent of scripted.peer(2).forwards) sent.fail(reason);
     t.is(scripted.peer(1).forwards.length, 1, 'a write waits till the first coordinator would not begin it any more');
@@ -117,7 +118,9 @@ test('what may have been written is not denied by a later answer', async (t) => 
   const failed = { code: 'StoreFailed', reason: 'the disk is broken' } as const;
   const busy = { code: 'Overloaded', reason: 'there is too much to do' } as const;
   client.modify('k', DELETE);
+  await scripted.advance(0);
   scripted.peer(2).forwards[0]?.reply(encodeReply({ ...NOTHING, failure: failed }));
+  await scripted.advance(0);
   scripted.peer(2).forwards[1]?.reply(encodeReply({ ...NOTHING, failure: busy }));
   t.deepEqual(client.last().failure, failed);
 });
@@ -129,9 +132,11 @@ test('each run of a change says when it was asked for: after all that the client
     decodeRequest(scripted.peer(peer).forwards[place]?.body ?? Buffer.alloc(0), PARTITIONS);
   const done = counterAt(scripted.world, 900);
   client.modify('k', DELETE);
+  await scripted.advance(0);
   const object = objectWith({ actor: actorNamed('a'), counter: done, tombstone: true });
   scripted.peer(2).forwards[0]?.reply(encodeReply({ ...NOTHING, applied: true, object }));
   client.modify('k', DELETE);
+  await scripted.advance(0);
   const first = sentTo(2, 1);
   t.true(first.kind === 'modify' && first.asked > done);
   scripted.peer(2).up = false;
@@ -172,6 +177,7 @@ test('a put goes to another node where the store of its coordinator fails; a cha
   t.is(client.last().failure, undefined);
   client.modify('other', DELETE);
   for (let run = 1; run <= RUNS_MAX; run++) {
+    await scripted.advance(0);
     const sent = scripted.peer(2).forwards[run];
     t.like(decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS), { kind: 'modify', again: run > 1 });
     sent?.reply(encodeReply({ ...NOTHING, failure }));
@@ -265,6 +271,7 @@ test('a change that the first primary declines is asked of it again, and coordin
   const client = scripted.openClient(SLOT_OF_PEER);
   client.modify('k', DELETE);
   client.get('k', 'held back');
+  await scripted.advance(0);
   scripted.peer(0).forwards[0]?.fail('refused');
   await scripted.advance(LEAD_LOOK_MS);
   t.is(scripted.peer(0).forwards.length, 2);
@@ -352,6 +359,7 @@ test('a get goes to a faster primary while the first of the list is slow; a chan
   scripted.peer(2).getUs = 100_000;
   client.get('a');
   client.modify('b', DELETE);
+  await scripted.advance(0);
   t.deepEqual(orders(scripted), [[], ['forward'], ['forward']]);
   t.deepEqual(
     scripted.peers.map(({ forwards: [sent] }) => sent && decodeRequest(sent.body, PARTITIONS).kind),
@@ -362,22 +370,13 @@ test('a get goes to a faster primary while the first of the list is slow; a chan
   t.is(scripted.peer(2).forwards.length, 2);
 });
 
-test('what an older coordinator does not know is refused, and it is not sent', async (t) => {
+test('a put of a counter is forwarded with its kind', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const totals = new Map([[actorNamed('a'), { added: 3n, taken: 0n }]]);
   const value = encodeCounter({ epoch: undefined, scale: 0, base: 0n, totals, expirySetAt: 0 });
   const written = { tombstone: false, kind: COUNTER, expiryMs: 0, value };
   const address = addressAt(partitionOfSlot(SLOT_OF_OTHERS), 0, 'k');
-  const failures: unknown[] = [];
-  const put = () =>
-    new Session(scripted.node).put(address, undefined, written, undefined, (_state, failure) => failures.push(failure));
-  scripted.peer(2).protocolVersion = 5;
-  put();
-  const reason = 'the node that coordinates this key runs an older version';
-  t.deepEqual(failures, [{ code: 'Refused', reason }]);
-  t.deepEqual(orders(scripted), [[], [], []]);
-  scripted.peer(2).protocolVersion = 6;
-  put();
+  new Session(scripted.node).put(address, undefined, written, undefined, () => undefined);
   const [sent] = scripted.peer(2).forwards;
   t.like(decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS), { written });
 });
@@ -387,6 +386,7 @@ test('a primary says what it has seen of a key that another changes, and writes 
   scripted.hold('k', OBJECT, SLOT_OF_PEER);
   const client = scripted.openClient(SLOT_OF_PEER);
   client.modify('k', DELETE);
+  await scripted.advance(0);
   const [sent] = scripted.peer(0).forwards;
   t.like(decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS), { seen: clockEntries(OBJECT) });
   const deleted = objectWith({ actor: actorNamed('a'), counter: 6, tombstone: true });
@@ -394,18 +394,13 @@ test('a primary says what it has seen of a key that another changes, and writes 
   t.deepEqual(scripted.heldValues('k', SLOT_OF_PEER), ['†']);
   t.deepEqual(orders(scripted), [['forward'], ['put']]);
   t.like(client.last(), { failure: undefined, applied: true });
-
-  scripted.peer(0).protocolVersion = 5;
-  scripted.peer(0).comparing = false;
-  client.modify('k', DELETE);
-  const request = decodeRequest(scripted.peer(0).forwards[1]?.body ?? Buffer.alloc(0), PARTITIONS);
-  t.false('seen' in request);
 });
 
 test('a change that the other replicas do not take may have taken effect all the same, and says so', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { w: 3, sloppy: false } });
   const client = scripted.openClient(SLOT_OF_PEER);
   client.modify('k', DELETE);
+  await scripted.advance(0);
   scripted.peer(1).turn(false);
   scripted.peer(0).forwards[0]?.reply(encodeReply({ ...NOTHING, applied: true, object: OBJECT }));
   t.deepEqual(client.last().failure, { code: 'WriteQuorumNotMet', answered: 1, needed: 3, attempted: true });

@@ -1,4 +1,4 @@
-/** The bytes that nodes of peer protocol 5 send and understand. They never change. */
+/** The bytes of forwarded requests. They never change. */
 import test from 'ava';
 import {
   decodeRequest,

@@ -7,7 +7,6 @@ import {
   encodeRequest,
   type ForwardedReply,
   type ForwardedRequest,
-  isKnownTo,
 } from '../../../../cluster/coordinator/asking/forwarded.js';
 import { type BitfieldStep, bitfieldChange } from '../../../../cluster/coordinator/changes/bitfield.js';
 import type { Change } from '../../../../cluster/coordinator/changes/change.js';
@@ -287,11 +286,4 @@ test('a context with actors out of order or twice is malformed', (t) => {
     const put = new FieldWriter().u8(KIND_PUT).u8(0).u16(0).text('k').optionalBytes(context);
     t.throws(() => decodeRequest(put.u8(0).u64(0).text('v').finish(), PARTITIONS), { instanceOf: MalformedFields });
   }
-});
-
-test('a node of version 5 is asked for no elements', (t) => {
-  const owner = addressAt(0, 0, 'set');
-  t.true(isKnownTo(5, { kind: 'get', address: owner }));
-  t.false(isKnownTo(5, { kind: 'get', address: owner.element('member') }));
-  t.true(isKnownTo(6, { kind: 'get', address: owner.element('member') }));
 });

@@ -9,7 +9,6 @@ import { encodeCounter, increment } from '../../../../cluster/version/counter.js
 import { startingAt } from '../../../../cluster/version/counter-fold.js';
 import { siblingsOffset, siblingValue } from '../../../../cluster/version/encoded.js';
 import { COUNTER } from '../../../../cluster/version/kinds.js';
-import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
 import { PARTITIONS } from '../../replica/opened-replica.js';
 import type { FakePeer } from '../fake-peer.js';
 import { actorNamed, counterAt, RUN_AGAIN_MS, ScriptedNode, SLOT_OF_OWN, SLOT_OF_PEER } from '../scripted-node.js';
@@ -45,7 +44,6 @@ async function open(slot: Slot = SLOT_OF_OWN) {
       ?.reply(Buffer.of(1, 1, 1));
   }
   for (const peer of scripted.peers) {
-    peer.protocolVersion = VERSION_MAX;
     peer.order.length = 0;
     peer.gets.length = 0;
   }
@@ -188,12 +186,4 @@ test('what a frame has no room for is in the next, and a long change travels alo
   await scripted.advance(0);
   t.is(lead.order.length, 3);
   t.is(lead.forwards.length, FRAME_ERRANDS_MAX + 2);
-});
-
-test('a lead of an earlier version is asked for each change by itself', async (t) => {
-  const { scripted, client } = await open(SLOT_OF_PEER);
-  scripted.peer(0).protocolVersion = 9;
-  client.modify('a', ONE);
-  client.modify('b', ONE);
-  t.deepEqual(scripted.peer(0).order, ['forward', 'forward']);
 });

@@ -179,6 +179,7 @@ test('what is forwarded holds back the same key of the same client, in order, an
   forwards[0]?.reply(replyWith());
   t.deepEqual(kinds(), ['put k', 'get other', 'get k']);
   forwards[2]?.reply(replyWith({ object: FOREIGN }));
+  await scripted.advance(0);
   t.deepEqual(client.last().values, ['foreign']);
   t.deepEqual(kinds().slice(3), ['modify k']);
   forwards[3]?.reply(replyWith({ applied: true, previous: Buffer.from('foreign') }));
@@ -215,6 +216,7 @@ test('increments of a key that wait behind another go as one, and each is answer
     [-5n, '15'],
   ];
   for (const [place, [expected, reply]] of answers.entries()) {
+    await scripted.advance(0);
     t.deepEqual(asked().slice(place), [expected]);
     forwards[place]?.reply(replyWith({ previous: Buffer.from(reply) }));
   }
@@ -240,6 +242,7 @@ test('increments of keys that wait for each other without need are not taken tog
   client.modify('k', by(4), 'third', 1);
   const { forwards } = scripted.peer(2);
   for (const expected of [1n, 2n, 3n, 4n]) {
+    await scripted.advance(0);
     const sent = forwards.at(-1);
     t.like(sent && decodeRequest(sent.body, PARTITIONS), {
       address: { db: expected === 3n ? 0 : 1 },
@@ -295,6 +298,7 @@ test('a change runs at the first reachable primary, or here when that is this no
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient(SLOT_OF_PEER);
   client.modify('k', SET);
+  await scripted.advance(0);
   t.deepEqual(
     scripted.peers.map(({ order }) => order),
     [['forward'], []],
@@ -362,6 +366,7 @@ test('what a change left behind elsewhere is superseded by the next plain put of
   const client = scripted.openClient(SLOT_OF_PEER);
   client.modify('k', SET);
   client.put('k', 'later', null, 'later');
+  await scripted.advance(0);
   // The peer's clock is ahead, and its PUT has not reached this node yet.
   const changed = { actor: actorNamed('a'), counter: counterAt(scripted.world, 5_000), value: 'changed' };
   scripted.peer(0).forwards[0]?.reply(replyWith({ object: objectWith(changed) }));
@@ -378,6 +383,7 @@ test('an object of an impossible time that a change brought back is not kept', a
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient(SLOT_OF_PEER);
   client.modify('k', SET);
+  await scripted.advance(0);
   const counter = COUNTER_MAX + 1;
   scripted
     .peer(0)
@@ -414,6 +420,7 @@ test('an operation that is asked for while a waiting one is let go queues up beh
   scripted.peer(2).forwards[0]?.reply(replyWith());
   t.deepEqual(keys(), ['get', 'put']);
   scripted.peer(2).forwards[1]?.reply(replyWith());
+  await scripted.advance(0);
   t.deepEqual(keys(), ['get', 'put', 'modify']);
 });
 
@@ -496,7 +503,6 @@ test('a turn whose keys are in two transactions waits for the end of both', asyn
 
 test('a turn waits for the gets of its keys that are under way', async (t) => {
   const scripted = await ScriptedNode.open();
-  for (const peer of scripted.peers) peer.comparing = false;
   scripted.hold('k', FOREIGN);
   const client = scripted.openClient();
   client.get('k', 'get');
@@ -510,14 +516,13 @@ test('a turn waits for the gets of its keys that are under way', async (t) => {
   for (const peer of scripted.peers) for (const asked of peer.gets) asked.replySame();
   t.deepEqual(client.ended(), ['get']);
   await scripted.advance(0);
-  for (const peer of scripted.peers) for (const asked of peer.gets.slice(1)) asked.replySame();
+  for (const peer of scripted.peers) peer.replySameToReads();
   await scripted.advance(0);
   t.true(isBegun);
 });
 
 test('a turn on two keys that its client holds as one does not wait for itself', async (t) => {
   const scripted = await ScriptedNode.open();
-  for (const peer of scripted.peers) peer.comparing = false;
   const client = scripted.openClient();
   client.get('k', 'get', 1);
   const keys = [addressAt(0, 1, 'k'), addressAt(0, 0, '\u0001k')];

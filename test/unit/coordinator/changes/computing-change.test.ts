@@ -40,6 +40,7 @@ test('the answer of a change that ran at another node is the answer', async (t) 
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   client.modify('k', APPEND);
+  await scripted.advance(0);
   const [sent] = scripted.peer(2).forwards;
   t.like(decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS), {
     address: { key: 'k' },
@@ -57,6 +58,7 @@ for (const [name, change] of Object.entries({ APPEND, GETDEL: GETDEL_CHANGE })) 
     scripted.hold('k', HELD, SLOT_OF_PEER);
     const client = scripted.openClient(SLOT_OF_PEER);
     client.modify('k', change);
+    await scripted.advance(0);
     scripted.peer(0).up = false;
     scripted.peer(0).forwards[0]?.fail('timeout');
     await scripted.advance(RUN_AGAIN_MS);
@@ -71,6 +73,7 @@ for (const [name, change] of Object.entries({ APPEND, GETDEL: GETDEL_CHANGE })) 
     scripted.hold('k', HELD, SLOT_OF_PEER);
     const client = scripted.openClient(SLOT_OF_PEER);
     client.modify('k', change);
+    await scripted.advance(0);
     scripted.peer(0).forwards[0]?.fail('refused');
     scripted.peer(0).up = false;
     await scripted.advance(LEAD_LOOK_MS);
@@ -85,9 +88,11 @@ test('APPEND that its lead could not begin for want of others is asked of it aga
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   client.modify('k', APPEND);
+  await scripted.advance(0);
   const nothing = { applied: false, previous: undefined, object: undefined };
   const failure = { code: 'ReadQuorumNotMet', answered: 1, needed: 2 } as const;
   scripted.peer(2).forwards[0]?.reply(encodeReply({ ...nothing, failure }));
+  await scripted.advance(0);
   t.like(decodeRequest(scripted.peer(2).forwards[1]?.body ?? Buffer.alloc(0), PARTITIONS), {
     change: APPEND,
     again: false,

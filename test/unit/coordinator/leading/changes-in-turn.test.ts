@@ -7,7 +7,6 @@ import { KeyLines } from '../../../../cluster/coordinator/leading/key-lines.js';
 import { PUT_LEADER_INELIGIBLE } from '../../../../cluster/quorum/put-status.js';
 import { decodeObject } from '../../../../cluster/version/codec.js';
 import { AS_LEAD } from '../../../../cluster/wire/limits.js';
-import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
 import { addressAt } from '../../address-at.js';
 import { valuesOf } from '../fake-peer.js';
 import { actorNamed, counterAt, objectWith, partitionOfSlot, ScriptedNode, SLOT_OF_OWN } from '../scripted-node.js';
@@ -144,7 +143,6 @@ test('a change that can not be written is not applied', async (t) => {
 test('one replica that knows of another lead ends a change, which may still persist', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
-  for (const peer of scripted.peers) peer.protocolVersion = VERSION_MAX;
   client.modify('k', setIf('absent', 'mine'));
   scripted.peer(0).gets[0]?.replySame();
   const [put] = scripted.peer(1).puts;

@@ -15,7 +15,6 @@ import { Address } from '../../../../cluster/ring/address.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import type { Slot } from '../../../../cluster/ring/slots.js';
 import { HybridClock } from '../../../../cluster/version/hybrid-clock.js';
-import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
 import { PARTITIONS } from '../../replica/opened-replica.js';
 import { ManualWorld } from '../../storage/manual-world.js';
 import type { ChangingMembership } from '../changing-membership.js';
@@ -50,7 +49,6 @@ export class LeadingNode {
     this.peers = all.slice(1).map(({ id }) => new FakePeer(id));
     for (const peer of this.peers) {
       peer.up = false;
-      peer.protocolVersion = VERSION_MAX;
     }
     this.others = new FakePeers(this.peers);
     this.membership = membershipOf(all);

@@ -149,17 +149,6 @@ test('if the increment can not be made anew it may have been written, and nobody
   t.like(client.last(), { applied: false, failure: { code: 'WriteQuorumNotMet', attempted: true } });
 });
 
-test('a replica that can not compare is read first', async (t) => {
-  const { scripted, client } = await open();
-  scripted.peer(1).comparing = false;
-  await adds(scripted, client, 2n);
-  t.deepEqual(
-    scripted.peers.map(({ puts }) => puts.length),
-    [0, 0],
-  );
-  t.is(scripted.peers.flatMap(({ gets }) => gets).length, 1);
-});
-
 /** What other nodes have written that this one does not know. */
 const elsewhere = fc.record({
   hasSeen: fc.boolean(),
@@ -174,7 +163,7 @@ test('answers and values are those of an increment that reads first, whatever th
   await fc.assert(
     fc.asyncProperty(elsewhere, async ({ hasSeen, atMs, kind, holders, by }) => {
       const ends = [];
-      for (const comparing of [true, false]) {
+      for (const readsFirst of [false, true]) {
         const { scripted, base, epoch, client, replicas, settle } = await open();
         const nowMs = scripted.world.clock.nowMs();
         const counter = increment(startingAt({ actor: first, counter: epoch }), other, { units: 20n, scale: 0 });
@@ -191,7 +180,7 @@ test('answers and values are those of an increment that reads first, whatever th
         for (const [place, replica] of replicas.entries()) {
           if (holders.includes(place)) replica.held = joinBytes(base, theirs);
         }
-        for (const peer of scripted.peers) peer.comparing = comparing;
+        if (readsFirst) scripted.node.leads.isFresh = () => false;
         await adds(scripted, client, by);
         settle();
         const { applied, previous, failure } = client.last();

@@ -12,7 +12,6 @@ import type { Failure } from '../../../../cluster/failure.js';
 import { PUT_LEADER_INELIGIBLE } from '../../../../cluster/quorum/put-status.js';
 import { joinBytes } from '../../../../cluster/version/encoded.js';
 import { AS_LEAD } from '../../../../cluster/wire/limits.js';
-import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
 import { addressAt } from '../../address-at.js';
 import { actorNamed, objectWith, ScriptedNode } from '../scripted-node.js';
 
@@ -28,12 +27,8 @@ const SET: Change = {
 
 test('a change behind a transaction that was written without this node reads the key anew', async (t) => {
   const scripted = await ScriptedNode.open();
-  for (const peer of scripted.peers) peer.comparing = false;
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter: 5, value: 'old' }));
-  const gets = () => scripted.peers.flatMap((peer) => peer.gets);
-  const answer = (): void => {
-    for (const get of gets()) if (!get.isAnswered) get.replySame();
-  };
+  const readCount = () => scripted.peers.flatMap(({ gets, queries }) => [...gets, ...queries]).length;
   const { takenKeys } = scripted.node;
   const owner = scripted.peer(0).id;
   scripted.openClient().modify('k', SET);
@@ -44,12 +39,12 @@ test('a change behind a transaction that was written without this node reads the
   const last = scripted.openClient();
   last.modify('k', SET);
   for (let reads = 1; reads <= 2; reads++) {
-    t.is(gets().length, reads);
-    answer();
+    t.is(readCount(), reads);
+    for (const peer of scripted.peers) peer.replySameToReads();
   }
   t.true(isTaken);
   await new Promise<void>((resolve) => takenKeys.commit(owner, 1, [], 0, () => resolve()));
-  t.is(gets().length, 3);
+  t.is(readCount(), 3);
 });
 
 test('a transaction keeps its keys as long as it says that it works', async (t) => {
@@ -111,7 +106,6 @@ test('a key that the node of a transaction holds as its lead does is read by tha
 test('a transaction that another lead has overtaken is not written again and again', async (t) => {
   const scripted = await ScriptedNode.open();
   const { takenKeys } = scripted.node;
-  for (const peer of scripted.peers) peer.protocolVersion = VERSION_MAX;
   const owner = scripted.peer(0).id;
   const address = addressAt(0, 0, 'k');
   const before = objectWith({ actor: actorNamed('a'), counter: 5, value: 'old' });
@@ -132,7 +126,6 @@ test('a transaction that another lead has overtaken is not written again and aga
 
 test('a key that was given back while it was read is not opened for the transaction', async (t) => {
   const scripted = await ScriptedNode.open();
-  for (const peer of scripted.peers) peer.comparing = false;
   const { takenKeys, turns } = scripted.node;
   const values = ['b', 'a'].map((name) => ({ actor: actorNamed(name), counter: 5, value: name }));
   scripted.hold('k', joinBytes(objectWith(values[0]), objectWith(values[1])));
@@ -145,7 +138,7 @@ test('a key that was given back while it was read is not opened for the transact
   for (const id of [1, 2]) {
     takenKeys.take(owner, id, [{ address: addressAt(0, 0, 'k'), reads: true }], () => undefined);
     if (id === 1) takenKeys.letGo(owner, id);
-    for (const get of scripted.peers.flatMap(({ gets }) => gets)) if (!get.isAnswered) get.replySame();
+    for (const peer of scripted.peers) peer.replySameToReads();
     t.is(opened, id - 1);
   }
   takenKeys.stop();
