@@ -17,6 +17,8 @@ const LOT_MS = (2_000 * LOT * VALUE.length) / MEMORY_BYTES;
 /** They are read after each lot. If keys went by chance, each of them would go five times. */
 const READ_KEYS = Array.from({ length: 20 }, (_, i) => `read:${i}`);
 const MISSES_MAX = 5;
+/** Eviction is approximate: any single old key may survive. Random eviction would leave about 2 % of the older half. */
+const OLDER_EVICTED_SHARE_MIN = 0.995;
 const FORGOTTEN_MS = 60_000;
 
 const field = async (port: number, section: string, name: string) => Number(await infoField(port, section, name));
@@ -52,7 +54,10 @@ test('a cache that is written five times over stays within its bound, and keeps 
   t.log(`${misses} misses`);
   t.true(misses / clients.length <= MISSES_MAX, `${misses} misses`);
   t.true(most <= MEMORY_BYTES * 1.1, `${most} bytes`);
-  t.true((await client.get('key:0')) === null, 'the oldest is gone');
+  const older = Array.from({ length: Math.floor(WRITES / 2) }, (_, i) => `key:${i}`);
+  const values = await client.mget(older);
+  const evicted = older.filter((_, i) => values[i] === null);
+  t.true(evicted.length >= older.length * OLDER_EVICTED_SHARE_MIN, `${evicted.length} of ${older.length} were evicted`);
   t.deepEqual(await client.getBuffer(`key:${WRITES - 1}`), VALUE);
   await waitUntil('what was evicted is forgotten', FORGOTTEN_MS, async () => {
     const left = await Promise.all(cluster.ports.map((port) => field(port, 'healing', 'tombstones_pending')));
@@ -62,6 +67,6 @@ test('a cache that is written five times over stays within its bound, and keeps 
     t.is(await infoField(port, 'memory', 'maxmemory_policy'), 'allkeys-lru');
     t.true((await field(port, 'stats', 'evicted_keys')) > 0);
   }
-  t.is(await client.get('key:0'), null);
+  t.is(await client.exists(evicted), 0);
   await t.throwsAsync(client.config('SET', 'maxmemory-policy', 'allkeys-fifo'));
 });

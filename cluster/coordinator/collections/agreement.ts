@@ -257,7 +257,6 @@ export function hideByOwnHead({ replica, world }: Coordination, owner: Address):
   if (hidden !== undefined) replica.elements.hide(owner, hidden);
 }
 
-/** Nodes of earlier versions give an empty answer. */
 function readMissed(answer: Buffer): MissedRows {
   try {
     return decodeMissed(answer);
