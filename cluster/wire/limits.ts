@@ -16,7 +16,7 @@ export const KEY_BYTES_MAX = 65_536;
 /** The key of an element has that of its owner before its name, with a length. */
 const ELEMENT_KEY_BYTES_MAX = 2 * KEY_BYTES_MAX + 3;
 export const DURABILITY_MAX = 2;
-/** Added to that: the dialler writes as the lead of the key. */
+/** Added to that: the dialler writes as the key's leader. */
 export const AS_LEAD = 64;
 /** What may surround an object in a frame: the fields of PUT and the longest key. */
 export const FRAME_OVERHEAD_BYTES_MAX = ELEMENT_KEY_BYTES_MAX + 1024;

@@ -25,9 +25,7 @@ test.serial('no acknowledged write is lost and all replicas are equal after faul
   endsWell(t, faultsMode(true), FAULTS_MS),
 );
 
-longTest('no read goes back in time while several nodes at once stand still for a moment', (t) =>
-  endsWell(t, PAUSES, PAUSES_MS),
-);
+longTest('no read goes back in time while several nodes stall briefly at once', (t) => endsWell(t, PAUSES, PAUSES_MS));
 
 // These modes need tens of seconds for their first long absence, disk loss or total outage. Their short forms are
 // `strict.test.ts`, `simulation/away-for-long.test.ts` and `elastic.test.ts`.

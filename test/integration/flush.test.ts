@@ -16,7 +16,7 @@ const LATER = Array.from({ length: 100 }, (_, index) => `later:${index}`);
 const OWN_READS = ['--n', '3', '--r', '1', '--w', '2'];
 
 longTest(
-  'a node that is killed during FLUSHALL, and one that stood still, show nothing of the old once they are back',
+  'a node that is killed during FLUSHALL, and one that stalled, show no flushed key once they are back',
   async (t) => {
     const cluster = await TestCluster.start({ nodeCount: 4, args: [...WATCHFUL, ...OWN_READS] });
     t.teardown(() => cluster.close());
@@ -26,7 +26,7 @@ longTest(
     await writeAll(witness.port, 3, KEYS.slice(0, 50));
 
     frozen.signal('SIGSTOP');
-    await waitUntil('the node that stands still is noticed', NOTICED_MS, () => reaches(flusher.port, 3));
+    await waitUntil('the stalled node is detected', NOTICED_MS, () => reaches(flusher.port, 3));
     const [reply] = await Promise.all([ask(flusher.port, 'FLUSHALL'), victim.kill()]);
     t.is(reply, 'OK');
     for (const { port } of [flusher, witness]) {

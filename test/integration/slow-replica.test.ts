@@ -66,7 +66,7 @@ test.serial('reads do not wait for a replica that stands still and counts as rea
   t.true(hedged > 0);
 });
 
-longTest('nor do reads that another node coordinates, the one that stands still perhaps', async (t) => {
+longTest('nor do reads that another node coordinates, even the stalled one', async (t) => {
   const cluster = await start(t, 5);
   await whileFrozen(t, cluster, read);
 });

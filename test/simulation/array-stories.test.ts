@@ -1,4 +1,4 @@
-/** Staged: arrays, small and large, on two sides of a cut. */
+/** Staged: arrays, small and large, on both sides of a network partition. */
 import test from 'ava';
 import { BUSY_MS } from './busy.js';
 import { ROW } from './small-cluster.js';

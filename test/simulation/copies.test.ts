@@ -222,7 +222,7 @@ test.serial('the lots of a long copy leave memory, and are on the disks before i
   }
 });
 
-longTest('a replica that has missed the lots of a copy, or of its deletion, has the same as the others', async (t) => {
+longTest('a replica that has missed the bulk writes of a copy, or of its deletion, converges', async (t) => {
   t.timeout(BUSY_MS);
   const story = await Story.begin(undefined, 3);
   const [to, away, copying] = story.key();

@@ -227,6 +227,6 @@ for (const what of ['its lead dies', 'the collection is opened'] as const) {
       await story.pass(GONE_MS);
     });
     t.deepEqual([...new Set(found)].sort(), MEMBERS.toSorted());
-    t.is(found.length, COUNT + 400, 'it begins anew once at most');
+    t.is(found.length, COUNT + 400, 'it restarts once at most');
   });
 }

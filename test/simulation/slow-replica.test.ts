@@ -88,7 +88,7 @@ test.serial('the p99 of reads does not show a replica that stands still for 200 
   t.true(frozen.hedgedReads > still.hedgedReads);
 });
 
-longTest('nor does that of reads between busy nodes which all stand still now and then', async (t) => {
+longTest('nor does that of reads between busy nodes that all stall occasionally', async (t) => {
   t.timeout(BUSY_MS);
   const busy: Scene = { ...CALM, asked: 1, freezeOneIn: 100, jitterUs: 10_000 };
   const [still, frozen] = [await actFor(busy, false), await actFor(busy, true)];
@@ -98,7 +98,7 @@ longTest('nor does that of reads between busy nodes which all stand still now an
   t.true(longestUs <= FROZEN_US / 2, `one read took ${longestUs} µs`);
 });
 
-longTest('nor does that of writes, which the one that stands still may be to coordinate', async (t) => {
+longTest('nor does that of writes, even if the stalled node is their coordinator', async (t) => {
   t.timeout(BUSY_MS);
   const writes: Scene = { ...CALM, nodes: 5, act: 'write', freezeOneIn: 200 };
   const [still, frozen] = [await actFor(writes, false), await actFor(writes, true)];

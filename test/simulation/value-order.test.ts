@@ -55,7 +55,7 @@ test('a key that was deleted again may be absent', (t) => {
   t.deepEqual(wrongOrders([...story, access('write', ABSENT, 51, 55), access('read', ABSENT, 60, 70)]), []);
 });
 
-test.serial('no read goes back in time while several nodes at once stand still for a moment', async (t) => {
+test.serial('no read goes back in time while several nodes stall briefly at once', async (t) => {
   t.timeout(BUSY_MS);
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     const { violations, answered } = await simulateRising({ seed, durationMs: DURATION_MS });

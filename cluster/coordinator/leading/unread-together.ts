@@ -52,7 +52,7 @@ export class UnreadTogether implements GathersUnread {
   };
 }
 
-/** Whether the own copy and one other are a read. */
+/** Whether the local replica and one other form a read quorum. */
 function areCompared({ n }: Placement, { r, durability }: KeyspaceRow): boolean {
   return r === 2 && n !== 1 && durability === 'buffer';
 }

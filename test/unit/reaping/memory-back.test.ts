@@ -20,7 +20,7 @@ async function fillHash(client: RawClient): Promise<void> {
   }
 }
 
-longTest('each replica lets go of a deleted hash, also where a small one has taken its place', async (t) => {
+longTest('each replica frees a deleted hash, also if a small one has replaced it', async (t) => {
   const { cluster, client } = await started(t);
   await fillHash(client);
   t.is(await client.ask('UNLINK hash'), ':1\r\n');
