@@ -8,31 +8,10 @@ import { tellingTime } from './clocks/clock-message.js';
 import { ClockRounds } from './clocks/clock-rounds.js';
 import { FIRST_ANSWERS_MS } from './clocks/limits.js';
 import type { WallClock } from './clocks/wall-clock.js';
-import { GapFilling } from './coordinator/asking/fill-gaps.js';
-import { type HeldWait, heldWrites } from './coordinator/asking/held-writes.js';
-import { Road } from './coordinator/asking/road.js';
-import { SafeCopies } from './coordinator/asking/safe-copies.js';
-import { Session } from './coordinator/asking/session.js';
-import { StampRounds } from './coordinator/asking/stamp-rounds.js';
-import { answerSummaries } from './coordinator/collections/answer-summaries.js';
-import { ElementSweep } from './coordinator/collections/element-sweep.js';
-import { answerRows } from './coordinator/collections/lead-rows.js';
-import { SMALL_ELEMENTS_MAX } from './coordinator/collections/limits.js';
-import { LongAnswers } from './coordinator/collections/long-answers.js';
-import { Remains } from './coordinator/collections/remains.js';
-import type { Coordination } from './coordinator/coordination.js';
-import { InboundRequests } from './coordinator/inbound-requests.js';
-import { answerKeyCount, countKeys } from './coordinator/key-count.js';
-import { CatchUp } from './coordinator/leading/catch-up.js';
-import { KeyLines } from './coordinator/leading/key-lines.js';
-import { Leads } from './coordinator/leading/leads.js';
-import { answerOnBehalf, answerRelay, askAnyway } from './coordinator/leading/relay.js';
-import { Turns } from './coordinator/leading/turns.js';
-import { UnreadTogether } from './coordinator/leading/unread-together.js';
-import { answerTransaction } from './coordinator/transaction/answer.js';
-import { Guests } from './coordinator/transaction/guests.js';
-import { TakenKeys } from './coordinator/transaction/taken-keys.js';
-import { Transactions } from './coordinator/transaction/transactions.js';
+import { ElementSweep } from './collections/element-sweep.js';
+import { SMALL_ELEMENTS_MAX } from './collections/limits.js';
+import type { CoreOptions, StrictBase } from './core.js';
+import { Core } from './core.js';
 import { Counters } from './counters.js';
 import { Databases } from './databases/databases.js';
 import { FlushSweep } from './databases/flush-sweep.js';
@@ -53,6 +32,10 @@ import { Peers } from './peers.js';
 import { Routes } from './placement/routes.js';
 import type { Store } from './ports/store.js';
 import type { World } from './ports/world.js';
+import type { QuorumDependencies } from './quorum/dependencies.js';
+import { CatchUp } from './quorum/eligibility/catch-up.js';
+import { Leads } from './quorum/eligibility/leads.js';
+import { answerOnBehalf, answerRelay, askAnyway } from './quorum/eligibility/relay.js';
 import { HedgeQueue } from './quorum/hedge.js';
 import { type Copy, inspectReplicas } from './quorum/inspect-replicas.js';
 import { answerSameVersions } from './quorum/same-versions.js';
@@ -74,6 +57,12 @@ import { Replica } from './replica/replica.js';
 import type { Address } from './ring/address.js';
 import type { NodeId } from './ring/ring.js';
 import type { Partition } from './ring/slots.js';
+import { GapFilling } from './routing/fill-gaps.js';
+import { type HeldWait, heldWrites } from './routing/held-writes.js';
+import { answerKeyCount, countKeys } from './routing/key-count.js';
+import { SafeCopies } from './routing/safe-copies.js';
+import { Session } from './routing/session.js';
+import { StampRounds } from './routing/stamp-rounds.js';
 import { KeyspaceWalk } from './scan/keyspace-walk.js';
 import { Leadership } from './scan/leadership.js';
 import { hashOfCluster } from './scan/place.js';
@@ -148,8 +137,6 @@ export class ClusterNode {
   readonly messages: Messages;
   /** The scripts that clients have sent. */
   readonly scripts: ScriptBook;
-  /** The scripts that other nodes have this one run. */
-  readonly guests: Guests;
   /** The libraries of functions. */
   readonly libraries: SharedTexts;
   /** The rules of the users that somebody has changed while the cluster ran. */
@@ -168,7 +155,8 @@ export class ClusterNode {
   readonly #upgrade: Upgrade;
   readonly #store: Store;
   readonly #heldBack: HeldBackStore | undefined;
-  readonly #coordination: Coordination;
+  readonly #quorum: QuorumDependencies;
+  readonly #core: Core<Strict>;
   readonly #leads: Leads;
   readonly #service: PeerService;
   readonly #identity: Identity;
@@ -185,12 +173,12 @@ export class ClusterNode {
   static async open(machine: World, store: Store, options: NodeOptions): Promise<ClusterNode> {
     const node = new ClusterNode(await recall(machine, store, options), store, options);
     await node.replica.recallCounts();
-    const { kept } = node.#coordination.turns;
-    await kept.recall(store);
+    const { preloader } = node.#core.large;
+    await preloader.recover(store);
     await node.settling.prepare();
     await node.transfer?.prepare();
     if (options.listen !== undefined) await node.#service.listen(options.listen);
-    node.#leads.start(() => kept.isReopening);
+    node.#leads.start(() => preloader.isRecovering);
     node.#upgrade.watch(node.peers);
     node.peers.start();
     for (const task of node.#tasks) task.start();
@@ -285,7 +273,7 @@ export class ClusterNode {
         evicts: () => this.evictor.policy !== 'noeviction',
         owedTo: (id) => this.hints.owedTo(id),
       },
-      () => this.#coordination,
+      () => this.#core.leading,
     );
     membership.onChange(() => this.#leads.membersChanged());
     this.#governor = new ForegroundGovernor(
@@ -307,69 +295,61 @@ export class ClusterNode {
       governor: this.#governor,
     };
     this.hints = new Hints(handoff, { bytesMax: options.hintBytesMax, windowMs: options.hintWindowMs });
-    const parts: Omit<Coordination, 'strict'> = {
+    const quorum: QuorumDependencies = {
       world,
       replica: this.replica,
       identity,
       hybridClock,
       routes,
-      keyspaces: this.keyspaces,
+      keyspaces,
       counters: this.counters,
       hints: this.hints,
-      databases,
       strayCopyMaxMs: options.tombstoneGraceMs,
-      forwarding: {
-        process: world.random.bytes(4).readUInt32LE(0),
-        withinMs: Math.floor(options.requestTimeoutMs / 2),
-        lateness: new Lateness(world.clock),
-      },
       hedges: new HedgeQueue(world.timers, world.clock, () => this.peers.values(), options.requestTimeoutMs),
-      keyLines: new KeyLines(() => this.#leads),
       leads: this.#leads,
-      road: new Road(
-        () => this.#coordination,
-        () => this.openSession(),
-      ),
-      unread: new UnreadTogether(() => this.#coordination),
-      turns: new Turns(() => this.#coordination, new LongAnswers(world.timers, membership.self.id)),
-      takenKeys: new TakenKeys(() => this.#coordination, this.peers, membership.self.id),
-      transactions: new Transactions(() => this.#coordination),
       writes: this.writes,
       clockEntriesMax: options.clockEntriesMax,
       // Merges may bring together what several nodes have let in, and that must still fit a frame.
       objectBytesMax: wire.frameBytesMax / OBJECTS_A_FRAME,
-      valueBytesMax: options.valueBytesMax,
-      openWith: options.openWith,
-      smallElementsMax: options.smallElementsMax ?? SMALL_ELEMENTS_MAX,
-      openElementsMax: options.openElementsMax ?? Number.POSITIVE_INFINITY,
-      remains: new Remains(),
       getLatency: this.#governor.watching(world.latencies.recorder('coordinator get')),
       putLatency: this.#governor.watching(world.latencies.recorder('coordinator put')),
       isMember: (actor) => this.#isMember(actor),
     };
+    this.#quorum = quorum;
+    const forwarding = {
+      process: world.random.bytes(4).readUInt32LE(0),
+      withinMs: Math.floor(options.requestTimeoutMs / 2),
+      lateness: new Lateness(world.clock),
+    };
+    const isEvicting = (): boolean => this.evictor.policy !== 'noeviction';
+    const shares = { self: membership.self.id, peers: this.peers, databases };
     const strictRules = new SharedTexts(STRICT_RULES, shared, kept.strictRules);
-    this.strict = new Strict(
-      {
-        node: {
-          ...parts,
-          self: membership.self.id,
-          peers: this.peers,
-          databases,
-          forest,
-          governor: this.#governor,
-          membership,
+    const makeStrict = (base: StrictBase): Strict =>
+      new Strict(
+        {
+          node: { ...quorum, ...base, ...shares, forest, governor: this.#governor, membership },
+          store,
+          texts: strictRules,
+          evicts: isEvicting,
+          hasNoHints: () => this.hints.loaded && this.hints.count === 0,
+          compare: (peer) => this.antiEntropy.compareAll(peer),
         },
-        store,
-        texts: strictRules,
-        evicts: () => this.evictor.policy !== 'noeviction',
-        hasNoHints: () => this.hints.loaded && this.hints.count === 0,
-        compare: (peer) => this.antiEntropy.compareAll(peer),
-      },
-      kept.strict,
-    );
-    this.#coordination = { ...parts, strict: this.strict };
-    this.guests = new Guests(this.#coordination, () => this.openSession());
-    this.gaps = new GapFilling(this.#coordination, this.#governor, world.latencies.recorder('coordinator copy'));
+        kept.strict,
+      );
+    const coreOptions: CoreOptions = {
+      ...shares,
+      forwarding,
+      commands: options.commands,
+      oneRowElementsMax: options.smallElementsMax ?? SMALL_ELEMENTS_MAX,
+      loadedElementsMax: options.openElementsMax ?? Number.POSITIVE_INFINITY,
+      valueBytesMax: options.valueBytesMax,
+      isCache: isEvicting,
+      isUpgraded: () => upgrade.isOver,
+    };
+    const core = new Core(quorum, coreOptions, makeStrict);
+    this.#core = core;
+    this.strict = core.strict;
+    this.gaps = new GapFilling(core.routing, this.#governor, world.latencies.recorder('coordinator copy'));
     const { tombstoneGraceMs, clockDriftMaxMs } = options;
     const ageMs = reapingAgeMs(tombstoneGraceMs, clockDriftMaxMs);
     const forgotten = new Forgotten(store, hybridClock, tombstoneGraceMs);
@@ -392,9 +372,10 @@ export class ClusterNode {
     );
     const { replica } = this;
     const rounds = new ReapingRounds(routes, keyspaces, local);
-    this.evictor = new Evictor(this.#coordination, options.evictionPolicy);
-    const { evictor } = this;
-    const isEvicting = (): boolean => evictor.policy !== 'noeviction';
+    this.evictor = new Evictor(
+      { ...quorum, databases, strict: this.strict, openSession: () => core.openSession() },
+      options.evictionPolicy,
+    );
     this.reaper = new Reaper(
       { world, hybridClock, replica, routes, keyspaces, governor: this.#governor, rounds },
       tombstoneGraceMs,
@@ -418,7 +399,7 @@ export class ClusterNode {
     );
     const { retireAfterMs } = options;
     const { votesOn } = this.strict;
-    const isReadyFor = (partition: Partition): boolean => this.#coordination.turns.kept.isReadyFor(partition);
+    const isReadyFor = (partition: Partition): boolean => core.large.preloader.isReadyFor(partition);
     this.transfer = isElastic(membership)
       ? new Transfer({ ...handoff, world, forest, membership, votesOn, isReadyFor }, this.hints, {
           retireAfterMs,
@@ -446,7 +427,9 @@ export class ClusterNode {
       this.leadership,
       this.strict,
       // Without commands there are no collections, and rows of elements are rows like others.
-      ...(options.openWith === undefined ? [] : [new ElementSweep(this.#coordination, this.#governor)]),
+      ...(options.commands === undefined
+        ? []
+        : [new ElementSweep(quorum, core.large, core.sweepLocks, this.#governor)]),
       new CatchUp({
         timers: world.timers,
         leads: this.#leads,
@@ -456,7 +439,7 @@ export class ClusterNode {
         compare: (peer) => this.antiEntropy.compareAll(peer),
       }),
       new SignOfLife(world.timers, identity, tombstoneGraceMs),
-      new StampRounds(world, this.peers, this.#coordination.forwarding),
+      new StampRounds(world, this.peers, forwarding),
       ...(this.transfer === undefined ? [] : [this.transfer]),
       ...(gossip
         ? [gossip.over(gossipLinks(this.peers, () => identity.actor, askAnyway.bind(undefined, this.#leads)))]
@@ -464,7 +447,7 @@ export class ClusterNode {
     ];
     this.#windows = new KeyWindows(world, replica, hashOfCluster(options.secret));
     const scanAnswers = new ScanAnswers(world, replica, keyspaces, partitionCount, this.#windows);
-    this.walk = new KeyspaceWalk(this.#coordination, scanAnswers);
+    this.walk = new KeyspaceWalk(quorum, scanAnswers, core.openSession());
     const { queries } = this;
     queries.on(QUERY_KIND.scan, scanAnswers.answer);
     if (gossip) queries.on(QUERY_KIND.gossip, gossip.answer);
@@ -477,16 +460,16 @@ export class ClusterNode {
     queries.on(QUERY_KIND.expired, this.#expiredKeys.answer);
     queries.on(QUERY_KIND.leads, this.#leads.answer);
     queries.on(QUERY_KIND.onBehalf, answerOnBehalf(queries));
-    const { process } = this.#coordination.forwarding;
+    const { process } = forwarding;
     queries.on(
       QUERY_KIND.relay,
       answerRelay(this.peers, (withinMs) => ({ process, withinMs, sentUs: world.clock.monotonicUs() })),
     );
-    queries.on(QUERY_KIND.stamp, answerStamp(this.#coordination.forwarding.lateness));
+    queries.on(QUERY_KIND.stamp, answerStamp(forwarding.lateness));
     this.peers.onAdded((peer) => {
       peer.onReachableChange((reachable) => {
         if (!reachable) return;
-        greetWithStamp(peer, world.clock, this.#coordination.forwarding);
+        greetWithStamp(peer, world.clock, forwarding);
         gossip?.linkStands();
         void this.keyspaceAgreement.compare(peer);
         void this.portBook.learn(peer);
@@ -498,9 +481,9 @@ export class ClusterNode {
     });
     queries.on(QUERY_KIND.databases, databases.answer);
     queries.on(QUERY_KIND.clock, clockRounds.answer);
-    this.waiting = new Waiting(this.#coordination, this.peers, membership.self.id);
+    this.waiting = new Waiting(quorum, this.peers, membership.self.id);
     queries.on(QUERY_KIND.waiting, this.waiting.answer);
-    this.messages = new Messages(world.timers, this.peers, this.#coordination.forwarding.process);
+    this.messages = new Messages(world.timers, this.peers, forwarding.process);
     queries.on(QUERY_KIND.messages, this.messages.answer);
     queries.on(QUERY_KIND.written, this.tracking.answer);
     queries.on(QUERY_KIND.scripts, this.scripts.answer);
@@ -509,10 +492,6 @@ export class ClusterNode {
     queries.on(QUERY_KIND.following, this.following.answer);
     queries.on(QUERY_KIND.strictRules, strictRules.answer);
     queries.on(QUERY_KIND.strict, this.strict.answer);
-    queries.on(QUERY_KIND.transaction, answerTransaction(this.#coordination));
-    queries.on(QUERY_KIND.operations, this.guests.answer);
-    queries.on(QUERY_KIND.collection, answerSummaries(this.#coordination));
-    queries.on(QUERY_KIND.rows, answerRows(this.#coordination));
     queries.on(QUERY_KIND.clientPorts, this.portBook.answer);
     queries.on(QUERY_KIND.keyspaces, this.keyspaceAgreement.answer);
     queries.on(QUERY_KIND.countKeys, answerKeyCount(this.replica));
@@ -521,7 +500,7 @@ export class ClusterNode {
       answerStrain(() => this.#governor.strain()),
     );
     this.antiEntropy.answerOn(queries);
-    const requests = new InboundRequests(this.#coordination, queries);
+    const requests = core.serve(queries);
     this.#service = new PeerService(world, wire, requests, (id) => this.peers.get(id)?.dialSoon());
   }
 
@@ -532,7 +511,7 @@ export class ClusterNode {
 
   /** What one client connection talks to. */
   openSession(): Session {
-    return new Session(this.#coordination);
+    return this.#core.openSession();
   }
 
   /** The time of day at which a counter was given out, in ms, as far as this node knows. */
@@ -553,7 +532,7 @@ export class ClusterNode {
 
   /** Live keys of database `db` in the whole cluster; `missing`: partitions that no reachable node holds. */
   countKeys(db: number, done: (count: number, missing: number) => void): void {
-    countKeys(this.#coordination, db, done);
+    countKeys(this.#quorum, db, done);
   }
 
   /** Live keys of database `db` that are this node's where a client asks every node. */
@@ -563,7 +542,7 @@ export class ClusterNode {
 
   /** How many replicas hold what a session wrote last; see `heldWrites`. `isSafe`: on their disks. Never rejects. */
   heldWrites(session: Session, wait: Omit<HeldWait, 'makeSafe'>, isSafe: boolean): Promise<number | Failure> {
-    return heldWrites(this.#coordination, session, { ...wait, makeSafe: isSafe ? this.#safeCopies.make : undefined });
+    return heldWrites(this.#quorum, session, { ...wait, makeSafe: isSafe ? this.#safeCopies.make : undefined });
   }
 
   /** Whether this node was away, and may still lack writes that it missed. */
@@ -588,7 +567,7 @@ export class ClusterNode {
 
   /** What each node of the key's preference list holds. Never rejects. */
   inspectReplicas(address: Address): Promise<Copy[]> {
-    return inspectReplicas(this.#coordination, address);
+    return inspectReplicas(this.#quorum, address);
   }
 
   /** Resolves when all that was acknowledged until now is safe from a loss of power. Rejects with `StoreError`. */
@@ -599,7 +578,7 @@ export class ClusterNode {
 
   /** What records take in memory, and about the most that open collections have taken since the last call. */
   takeHeldBytes(): number {
-    return this.replica.stats().bytes + this.#coordination.turns.takeOpenBytes();
+    return this.replica.stats().bytes + this.#core.takeDecodedBytes();
   }
 
   /** Stops, after everything that was acknowledged is in the store. The store itself stays open. */
@@ -608,8 +587,8 @@ export class ClusterNode {
     await this.#service.close();
     this.#heldBack?.stop();
     // Together: background work that may not go on sees its peers go.
-    this.#coordination.hedges.stop();
-    this.#coordination.takenKeys.stop();
+    this.#quorum.hedges.stop();
+    this.#core.stop();
     this.#leads.stop();
     this.#governor.stop();
     this.#windows.stop();
@@ -619,7 +598,7 @@ export class ClusterNode {
     this.peers.stop();
     const texts = [this.libraries, this.users, this.configuredUsers, this.following];
     await Promise.all([this.replica, ...texts, ...this.#tasks].map((part) => part.stop()));
-    const saveOpen = await this.#coordination.turns.kept.stop();
+    const saveOpen = await this.#core.large.preloader.stop();
     await this.replica.close();
     await this.#identity.close(this.hybridClock.furthest, this.replica.keptCounts());
     await saveOpen();

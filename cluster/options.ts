@@ -1,10 +1,10 @@
 import type { PaceOptions } from './background/pace.js';
+import type { CommandSet } from './collections/key-command.js';
 import type { KeyspaceRow } from './keyspaces/keyspaces.js';
 import type { ClientPorts } from './membership/client-ports.js';
 import type { Membership } from './membership/membership.js';
 import type { MembershipPlan } from './membership/plan.js';
 import type { EvictionPolicy } from './memory/eviction-policy.js';
-import type { OpenWith } from './ports/commands.js';
 import type { PeerAddress } from './ports/transport.js';
 import type { NodeId } from './ring/ring.js';
 import type { ActorId } from './version/actor.js';
@@ -49,7 +49,7 @@ export interface NodeOptions {
   /** For so long all that are to hold a partition must hold it before another node gives its copy up. */
   readonly retireAfterMs: number;
   /** Opens keys for the server's commands, at the node that coordinates them. */
-  readonly openWith?: OpenWith;
+  readonly commands?: CommandSet;
   /** A collection with more elements gets a row for each. Not given: the usual number. */
   readonly smallElementsMax?: number;
   /** How many elements of large collections fit in memory while they are open. Not given: all. */

@@ -1,6 +1,6 @@
 /** HOT PATH: every command passes here. */
 
-import type { Session } from '../cluster/coordinator/asking/session.js';
+import type { Session } from '../cluster/routing/session.js';
 import { QuietLog } from '../cluster/wire/quiet-log.js';
 import type { Login } from './acl/login.js';
 import type { Denial } from './acl/permission.js';

@@ -175,11 +175,11 @@ export class Collections {
     const flushes = this.#flushesOf(owner);
     const known = shown.counted(flushes);
     const hidesNoOther = [...oldest].every(([actor, counter]) => !hasSeen(hidden, { actor, counter }));
-    const isAwaited = [...clock].some(([actor, counter]) => {
+    const awaited = [...clock].filter(([actor, counter]) => {
       const dot = { actor, counter };
       return waits(before, dot) && !waits(hidden, dot);
     });
-    if (isMore && known !== undefined && hidesNoOther && !isAwaited) {
+    if (isMore && known !== undefined && hidesNoOther && awaited.length === 0) {
       if (shown !== all) return;
       collection.shown = new Tally();
       collection.shown.snapshot()(known, flushes);
@@ -188,6 +188,15 @@ export class Collections {
     const { ahead } = collection;
     if (ahead !== undefined && !waits(hidden, ahead.dot)) collection.ahead = undefined;
     collection.shown = new Tally();
+    // Growth shows the rows that were written ahead, beside those of the elements that have kept their dots.
+    const isGrowth = awaited.length === 1 && awaited[0][0] === ahead?.dot.actor && !isHidden(hidden, ahead.dot);
+    const added = isGrowth && isMore && hidesNoOther ? ahead.tally.counted(flushes) : undefined;
+    if (known !== undefined && added !== undefined && ahead !== undefined) {
+      const both = { count: known.count + added.count, sum: known.sum ^ added.sum, more: known.more + added.more };
+      collection.shown.snapshot()(both, flushes);
+      oldest.set(ahead.dot.actor, ahead.dot.counter);
+      return;
+    }
     oldest.clear();
     collection.runs?.oldest.clear();
     if (all.count(flushes) === undefined) return;

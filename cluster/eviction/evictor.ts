@@ -3,10 +3,6 @@
  * its preference list, which deletes it everywhere by a write.
  */
 import { BackgroundLoop } from '../background/loop.js';
-import { Session } from '../coordinator/asking/session.js';
-import type { Change } from '../coordinator/changes/change.js';
-import { EXPIRE_IF_SOME } from '../coordinator/changes/expire.js';
-import type { Coordination } from '../coordinator/coordination.js';
 import type { Failure } from '../failure.js';
 import { type EvictionPolicy, isVolatile } from '../memory/eviction-policy.js';
 import { DEAD, EXPIRING, isLiveRecord, standingOf } from '../memory/record.js';
@@ -16,10 +12,13 @@ import { StoreError } from '../ports/store.js';
 import { replicate } from '../quorum/replicate.js';
 import { type Address, isElement } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
+import type { Change } from '../updates/change.js';
+import { EXPIRE_IF_SOME } from '../updates/expire.js';
 import { decodeObject } from '../version/codec.js';
 import { highestCounter, newestKind } from '../version/encoded.js';
 import { HybridClock } from '../version/hybrid-clock.js';
 import { LARGE } from '../version/kinds.js';
+import type { EvictionDependencies } from './fullness.js';
 import { Fullness } from './fullness.js';
 import {
   EVICTED_A_TURN,
@@ -41,7 +40,7 @@ export class Evictor extends BackgroundLoop {
   evicted = 0;
   /** Is told of each of them. */
   heard: ((address: Address) => void) | undefined;
-  readonly #node: Coordination;
+  readonly #node: EvictionDependencies;
   #policy: EvictionPolicy;
   #underWay = 0;
   readonly #fullness: Fullness;
@@ -53,7 +52,7 @@ export class Evictor extends BackgroundLoop {
   /** Keys may be in the store alone that should go first. */
   #hasStored = true;
 
-  constructor(node: Coordination, policy: EvictionPolicy) {
+  constructor(node: EvictionDependencies, policy: EvictionPolicy) {
     super(node.world.timers);
     this.#node = node;
     this.#fullness = new Fullness(node);
@@ -295,7 +294,7 @@ export class Evictor extends BackgroundLoop {
     this.#underWay++;
     this.#fullness.leavingBytes += bytes;
     const change = isVolatile(this.#policy) ? DELETION_OF_EXPIRING : DELETION;
-    new Session(this.#node).modify(address, change, undefined, (_, failure, isApplied) => {
+    this.#node.openSession().modify(address, change, undefined, (_, failure, isApplied) => {
       this.#leaving.delete(address.name);
       this.#underWay--;
       this.#fullness.leavingBytes -= bytes;

@@ -1,13 +1,23 @@
 /** How full a node is, given that some of what it holds is on its way out: dead keys, and the rows of deleted collections. */
-import type { Coordination } from '../coordinator/coordination.js';
+
+import { Databases } from '../databases/databases.js';
+import type { Keys } from '../executor/keys.js';
+import type { StrictKeys } from '../executor/strict-keys.js';
+import type { WriteDependencies } from '../quorum/dependencies.js';
 import { DEAD_BYTES, DEAD_SHARE_MAX, FORGOTTEN_AFTER_S, FULL_WAIT_MS_MAX, REMAINS_WAIT_MS_MAX } from './limits.js';
 
 const US_PER_MS = 1000;
 
+export interface EvictionDependencies extends WriteDependencies {
+  readonly databases: Pick<Databases, 'stored' | 'unswept'>;
+  readonly strict: Pick<StrictKeys, 'covers' | 'isOn'>;
+  openSession(): Keys;
+}
+
 export class Fullness {
   /** What the evictions under way will free, about. */
   leavingBytes = 0;
-  readonly #node: Coordination;
+  readonly #node: EvictionDependencies;
   /** What is left of the keys that were evicted in each of the last seconds: it is soon forgotten. */
   readonly #leftBytes = new Array<number>(FORGOTTEN_AFTER_S).fill(0);
   /** The rows of deleted collections at the last look, and when their number was another (monotonic). */
@@ -16,7 +26,7 @@ export class Fullness {
   /** When writers last had room. */
   #roomUs = 0;
 
-  constructor(node: Coordination) {
+  constructor(node: EvictionDependencies) {
     this.#node = node;
   }
 

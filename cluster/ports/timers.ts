@@ -16,3 +16,7 @@ export interface Timers {
    */
   endOfTurn(callback: () => void, isLast?: boolean): void;
 }
+
+export function sleep(timers: Timers, ms: number): Promise<void> {
+  return new Promise((resolve) => void timers.after(ms, resolve));
+}

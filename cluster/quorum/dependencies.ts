@@ -1,4 +1,5 @@
 /** What quorum reads and writes use of their node. The layers above implement `HintKeeper` and the two views of leader eligibility. */
+
 import type { Counters } from '../counters.js';
 import type { Keyspaces } from '../keyspaces/keyspaces.js';
 import type { Routes } from '../placement/routes.js';
@@ -11,6 +12,7 @@ import type { NodeId } from '../ring/ring.js';
 import type { Identity } from '../storage/identity.js';
 import type { ActorId } from '../version/actor.js';
 import type { HybridClock } from '../version/hybrid-clock.js';
+import type { KnowsLeads } from './eligibility/knows-leads.js';
 import type { HedgeQueue } from './hedge.js';
 import type { WritesInFlight } from './writes-in-flight.js';
 
@@ -83,4 +85,9 @@ export interface WriteDependencies extends PlacementDependencies, VersioningDepe
   readonly writes: WritesInFlight;
   readonly leads: LeaderFencing;
   readonly putLatency: LatencyRecorder;
+}
+
+/** For the layers that both read and write, as the leader of keys. */
+export interface QuorumDependencies extends ReadDependencies, WriteDependencies {
+  readonly leads: KnowsLeads;
 }

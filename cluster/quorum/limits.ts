@@ -55,3 +55,9 @@ assert(SIBLINGS_MAX * 16 < ENCODABLE_SIBLINGS_MAX);
 assert(CLOCK_ENTRIES_LEFT_MAX * 16 < ENCODABLE_CLOCK_ENTRIES_MAX);
 assert(WRITE_BYTES_IN_FLIGHT_MIN < WRITE_BYTES_IN_FLIGHT_MAX);
 assert(WRITE_BYTES_IN_FLIGHT_MAX / WRITE_OVERHEAD_BYTES < OUTSTANDING_MAX);
+
+/** A failed write of a committed batch is retried after this pause, for at most this long. */
+export const WRITE_AGAIN_MS = 100;
+export const WRITE_MS_MAX = 120_000;
+/** After this time the client is told that the outcome is in doubt. */
+export const ANSWER_WITHIN_MS = 3_000;

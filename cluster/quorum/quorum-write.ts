@@ -22,7 +22,7 @@ import type { WriteDependencies } from './dependencies.js';
 import { type DurabilityPlan, durabilityPlan } from './durability.js';
 import { Fallbacks, primaryCoveredLocally } from './fallbacks.js';
 import { beforeWriting, ofPart } from './outcome.js';
-import { PUT_LEADER_INELIGIBLE, PUT_STORE_FAILED, PUT_STORED, PUT_STORED_WITH_MORE } from './put-status.js';
+import { PUT_LEADER_INELIGIBLE, PUT_STORE_FAILED, PUT_STORED } from './put-status.js';
 import type { Policy, ReplicateDone, RowPut } from './row-put.js';
 import { SyncElsewhere } from './sync-elsewhere.js';
 import { QUORUM_FAILED, QUORUM_MET, Tally } from './tally.js';
@@ -42,8 +42,6 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
   #placement: Placement;
   /** Whether the objects were sent to the other replicas. */
   #sent = false;
-  /** How many primaries report that they hold this object and no other sibling. */
-  #agreeing = 1;
   /** Whether this write counts towards the in-flight limit. */
   #isInFlight = false;
   /** Outstanding parts of the local acknowledgement: the objects, and the hints if this node is a fallback. */
@@ -119,8 +117,7 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
       this.#rejectedAsLeader();
       return;
     }
-    if (status === PUT_STORED && this.#fallbacks === undefined) this.#agreeing++;
-    if (status !== PUT_STORED && status !== PUT_STORED_WITH_MORE) this.#missed(peer.id, status === PUT_STORE_FAILED);
+    if (status !== PUT_STORED) this.#missed(peer.id, status === PUT_STORE_FAILED);
     else if (this.#isTransitional(peer.id)) this.#countTransitional();
     else this.#count(true);
   }
@@ -141,7 +138,7 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
   /** As `start`. `unknown`: what a key that is not in memory counts as. */
   #write(unknown: null | undefined): boolean {
     if (!this.#mayWrite()) return true;
-    const obstacle = this.#objects.make(unknown, this.#placement.isPrimary);
+    const obstacle = this.#objects.make(unknown);
     if (obstacle === NOT_IN_MEMORY) return false;
     if (obstacle !== undefined) {
       this.#finish(obstacle === FLUSHED ? undefined : obstacle);
@@ -223,6 +220,7 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
         this.#localWaits += this.#objects.keepHints(this.#coveredPrimary, this.#plan.local, this);
       this.#send();
     }
+    if (status !== REFUSED) this.#policy.storedLocally?.(this.#rows.length);
     if (status === STORED) this.stored(undefined);
   }
 
@@ -242,17 +240,14 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
     }
     if (failure?.code === 'WriteQuorumNotMet') this.#node.counters.write_quorum_failures++;
     this.#node.putLatency.record(us);
-    const isAgreed = this.#agreeing >= Math.min(this.#keyspace.r, this.#placement.n);
-    if (this.#sent) this.#done(failure && ofPart(failure), this.#objects.all, isAgreed);
-    else this.#done(failure && beforeWriting(failure), [], false);
+    if (this.#sent) this.#done(failure && ofPart(failure), this.#objects.all);
+    else this.#done(failure && beforeWriting(failure), []);
     this.#releaseIfIdle();
   }
 
   #send(): void {
     this.#sent = true;
     this.#age = this.#node.writes.awaits();
-    const { onlyHere, heldBy, compares } = this.#policy;
-    if (onlyHere === true) return;
     const { targets, n, written, isOwn } = this.#placement;
     // The local replica's response is expected already.
     this.#tally.expect(isOwn ? written - 1 : written);
@@ -262,8 +257,7 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
       if (target?.peer === undefined) continue;
       const { id, peer } = target;
       if (!((place < n && this.#allReachable) || peer.reachable())) this.#missed(id, true);
-      else if (id === heldBy) this.putReplied(peer, PUT_STORED);
-      else this.#objects.send(peer, this, this.#safety, compares === true);
+      else this.#objects.send(peer, this, this.#safety);
     }
   }
 
@@ -333,7 +327,7 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
     this.#objects.mayBeInFlight();
     new SyncElsewhere(
       holders,
-      (peer, handler) => this.#objects.send(peer, handler, FSYNC, false),
+      (peer, handler) => this.#objects.send(peer, handler, FSYNC),
       (synced) => {
         this.#requiredSafe = synced;
         if (!synced && !this.#finished) this.#finish(failure);
@@ -377,7 +371,7 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
     }
     if (this.#policy.merges === true && this.#localWaits > 0 && this.#localFailure === undefined) return;
     const w = this.#w;
-    const verdict = this.#tally.verdict(this.#policy.onlyHere === true ? 1 : w);
+    const verdict = this.#tally.verdict(w);
     if (verdict === QUORUM_MET && (this.#requiredSafe || !this.#plan.localRequired)) this.#finish(undefined);
     else if (verdict === QUORUM_FAILED || this.#tally.outstanding === 0) {
       const answered = this.#tally.successes;

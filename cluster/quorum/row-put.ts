@@ -1,7 +1,6 @@
 /** The arguments and the result of `replicate`. */
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
-import type { NodeId } from '../ring/ring.js';
 import type { ObjectBytes } from '../version/codec.js';
 import type { Written } from '../version/encoded.js';
 import type { VersionVector } from '../version/object.js';
@@ -15,10 +14,6 @@ export interface RowPut {
   readonly written: readonly Written[];
   /** If given, no new value is written, but this object, which is final, is merged into what the replicas hold. */
   readonly made?: ObjectBytes | undefined;
-  /** What a quorum holds. It is joined with this node's object first, which must be in memory. */
-  readonly base?: ObjectBytes | null;
-  /** See `ChangeOutcome.datedBackUs`. */
-  readonly datedBackUs?: number | undefined;
 }
 
 /** How rows are written, in addition to the settings of their keyspaces. */
@@ -31,12 +26,10 @@ export interface Policy {
   readonly loose?: 'log' | 'fsync';
   /** All rows are `made`, and go to the others as they are. The local replica merges them too, and the write waits for it. */
   readonly merges?: boolean;
-  /** This primary has the `made` objects already. It counts as if it had acknowledged. */
-  readonly heldBy?: NodeId;
-  /** Only the local replica is written. The origin node sends the objects to the others. */
-  readonly onlyHere?: boolean;
-  /** For one row: the other replicas, which must all be primaries, report whether they hold more than this node. */
-  readonly compares?: boolean;
+  /** The `made` objects may reach the store one by one, so that a crash can leave only some of them. */
+  readonly isSeparable?: boolean;
+  /** Is called when the local replica has taken `count` of the rows, which is before the write is acknowledged. */
+  readonly storedLocally?: (count: number) => void;
   /** No write may begin after this time on the monotonic clock. */
   readonly notAfterUs?: number;
   /** `done` reads the objects only during its call. So the memory of a long one is used again. */
@@ -46,10 +39,9 @@ export interface Policy {
 }
 
 /**
- * `objects`: what the coordinator holds now of each row, in their order. After a failure some may be missing. `isAgreed`, for a
- * write that `compares`: a read of R replicas before it would have found no more than this node had.
+ * `objects`: what the coordinator holds now of each row, in their order. After a failure some may be missing.
  */
-export type ReplicateDone = (failure: Failure | undefined, objects: readonly ObjectBytes[], isAgreed?: boolean) => void;
+export type ReplicateDone = (failure: Failure | undefined, objects: readonly ObjectBytes[]) => void;
 
 /** A row that merges `made`, which is final, into what the replicas hold. */
 export function madeRow(address: Address, made: ObjectBytes): RowPut {

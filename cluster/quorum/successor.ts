@@ -128,12 +128,6 @@ export function highestSeen(context: VersionVector): number {
   return highest;
 }
 
-/** The merge of the local object and of what a quorum holds. */
-export function joinHeld(local: ObjectBytes | null, base: ObjectBytes | null): ObjectBytes | null {
-  if (base === null || base === local) return local;
-  return local === null ? base : joinBytes(local, base);
-}
-
 /** What is held, merged with an object that is final. Undefined: the object was flushed since it was made. */
 export function joinMade(
   { replica, hybridClock }: VersioningDependencies,
@@ -144,7 +138,7 @@ export function joinMade(
   const left = replica.survivorsOf(address.db, made);
   if (left === undefined) return undefined;
   hybridClock.observe(highestCounter(left));
-  const joined = joinHeld(current, left) ?? left;
+  const joined = current === null ? left : joinBytes(current, left);
   // What is held may be overwritten, and is followed by its note.
   return joined === current ? Buffer.from(joined.subarray(0, objectLength(joined))) : joined;
 }

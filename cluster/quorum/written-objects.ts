@@ -13,7 +13,7 @@ import type { Peer, ReplyHandler } from '../wire/peer.js';
 import type { WriteDependencies } from './dependencies.js';
 import { TOO_MANY_ACTORS } from './put-refusals.js';
 import type { Policy, RowPut } from './row-put.js';
-import { counterDatedBack, highestSeen, joinHeld, joinMade, siblingsRefusal, successorOf } from './successor.js';
+import { highestSeen, joinMade, siblingsRefusal, successorOf } from './successor.js';
 
 export const NOT_IN_MEMORY = 0;
 /** The only row was final, and its database has been flushed since. */
@@ -49,7 +49,7 @@ export class WrittenObjects {
   }
 
   /** Makes all objects, or says why not. `unknown`: what a key that is not in memory counts as. */
-  make(unknown: null | undefined, isPrimary: boolean): Obstacle | undefined {
+  make(unknown: null | undefined): Obstacle | undefined {
     const { replica, identity, hybridClock } = this.#node;
     const rows = this.#rows;
     for (let at = 0; at < rows.length; at++) {
@@ -62,7 +62,7 @@ export class WrittenObjects {
       let local = replica.peek(row.address);
       if (local === undefined) local = unknown;
       if (local === undefined) return NOT_IN_MEMORY;
-      const obstacle = this.#makeOne(at, row, local, isPrimary);
+      const obstacle = this.#makeOne(at, row, local);
       if (obstacle !== undefined) return obstacle;
     }
     identity.noteCounter(hybridClock.last);
@@ -73,28 +73,28 @@ export class WrittenObjects {
   writeLocally(durability: Durability, waiter: WriteWaiter): StoreAnswer | undefined {
     const { replica } = this.#node;
     const rows = this.#rows;
-    // What another node has written already is no write of this one.
-    const merges = this.#policy.heldBy !== undefined || this.#policy.merges === true;
+    const merges = this.#policy.merges === true;
     if (rows.length === 1) {
       const { address } = rows[0];
       if (merges) return replica.merge(address, this.all[0], durability, waiter);
       return replica.store(address, this.all[0], durability, waiter);
     }
-    // Those of a transaction are made already.
-    const isWhole = !merges && this.#policy.loose === undefined && rows.some(({ made }) => made !== undefined);
+    const { loose, isSeparable } = this.#policy;
+    const isWhole =
+      !merges && loose === undefined && isSeparable !== true && rows.some(({ made }) => made !== undefined);
     this.#group = { addresses: rows.map(({ address }) => address), objects: this.all, isWhole };
     replica.ahead.again();
-    if (this.#policy.merges === true) return mergeTogether(replica, this.#group, durability, waiter);
-    return replica.writeTogether(this.#group, merges, durability, waiter);
+    if (merges) return mergeTogether(replica, this.#group, durability, waiter);
+    return replica.writeTogether(this.#group, false, durability, waiter);
   }
 
   /** Sends the objects to a peer, for itself. */
-  send(peer: Peer, handler: ReplyHandler, safety: number, compares: boolean): void {
+  send(peer: Peer, handler: ReplyHandler, safety: number): void {
     const object = this.all[0];
     const { address } = this.#rows[0];
     if (this.#group !== undefined) peer.putTogether(handler, undefined, this.#group, safety);
     else if (object.length >= UNCOPIED_BYTES_MIN) peer.putUncopied(handler, address, safety, object);
-    else peer.put(handler, address, safety, object, object.length, compares);
+    else peer.put(handler, address, safety, object, object.length);
   }
 
   /** Sends the objects to a peer that is a fallback for `primary`. */
@@ -122,17 +122,11 @@ export class WrittenObjects {
     this.#memory = undefined;
   }
 
-  #makeOne(at: number, row: RowPut, local: ObjectBytes | null, isPrimary: boolean): Obstacle | undefined {
+  #makeOne(at: number, row: RowPut, current: ObjectBytes | null): Obstacle | undefined {
     const node = this.#node;
     const { replica, hybridClock } = node;
-    const { address, context, written, made, base, datedBackUs } = row;
-    if (made !== undefined && this.#policy.heldBy !== undefined) {
-      hybridClock.observe(highestCounter(made));
-      this.all[at] = made;
-      return undefined;
-    }
+    const { address, context, written, made } = row;
     if (context !== undefined) hybridClock.observe(highestSeen(context));
-    const current = base ? joinHeld(local, replica.survivorsOf(address.db, base) ?? null) : local;
     if (current !== null) hybridClock.observe(highestCounter(current));
     if (made !== undefined) {
       const joined = joinMade(node, address, current, made);
@@ -140,13 +134,11 @@ export class WrittenObjects {
       this.all[at] = joined ?? made;
       return joined === undefined && this.#rows.length === 1 ? FLUSHED : undefined;
     }
-    const actor = replica.mintingActor(local);
+    const actor = replica.mintingActor(current);
     if (this.valueBytes >= SPARE_BYTES_MIN && this.#rows.length === 1 && this.#policy.reusesMemory === true) {
       this.#memory = spareMemory.take(replacingBytes(current ?? undefined, actor, written[0]));
     }
-    // A fallback does not backdate, because the age of its objects decides whether they are handed off.
-    const counter = isPrimary ? datedBackUs && counterDatedBack(node, address, current, datedBackUs) : undefined;
-    const object = successorOf(node, current, context, written, actor, this.#memory, counter);
+    const object = successorOf(node, current, context, written, actor, this.#memory);
     if (object === undefined) return TOO_MANY_ACTORS;
     this.all[at] = object;
     return siblingsRefusal(object, current, node.objectBytesMax);

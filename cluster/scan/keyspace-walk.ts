@@ -1,10 +1,10 @@
 /** Walks over all keys of the cluster, in steps; between two steps nothing is kept but the place where the next one begins. */
 
-import { Session } from '../coordinator/asking/session.js';
-import type { Coordination } from '../coordinator/coordination.js';
 import type { Failure } from '../failure.js';
+import type { ReadDependencies } from '../quorum/dependencies.js';
 import { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
+import { Session } from '../routing/session.js';
 import { type VoterClass, voterClasses } from './electorate.js';
 import { isShown } from './is-shown.js';
 import {
@@ -40,17 +40,17 @@ const ALL: IsWalked = () => true;
 const FRUITLESS: Failure = { code: 'Overloaded', reason: 'the nodes are still putting their keys in order' };
 
 export class KeyspaceWalk {
-  readonly #node: Coordination;
+  readonly #node: ReadDependencies;
   readonly #answers: ScanAnswers;
   readonly #classes: readonly VoterClass[];
   readonly #session: Session;
   readonly #turns: WalkTurns;
 
-  constructor(node: Coordination, answers: ScanAnswers) {
+  constructor(node: ReadDependencies, answers: ScanAnswers, session: Session) {
     this.#node = node;
     this.#answers = answers;
     this.#classes = voterClasses(node.keyspaces);
-    this.#session = new Session(node);
+    this.#session = session;
     this.#turns = new WalkTurns(node.world.timers);
   }
 

@@ -4,9 +4,9 @@
  * as for a get. If there are still too few, the result is the failure of a get, not a shorter list.
  */
 import { ask } from '../background/peer-calls.js';
-import type { Coordination } from '../coordinator/coordination.js';
 import type { Failure } from '../failure.js';
 import { isReachable, type Target } from '../placement/target.js';
+import type { ReadDependencies } from '../quorum/dependencies.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { type Electorate, electorateOf, type VoterClass, voterClassOf } from './electorate.js';
 import { type HeardPage, type HolderRole, type MergedPage, mergePages } from './merge-pages.js';
@@ -32,7 +32,7 @@ export type WaveOutcome = readonly (MergedPage | Failure)[];
 
 /** Asks the replicas. If a page ends where it began, ask again. Never rejects. */
 export function askWave(
-  node: Coordination,
+  node: ReadDependencies,
   answers: ScanAnswers,
   classes: readonly VoterClass[],
   question: ScanQuestion,
@@ -41,7 +41,7 @@ export function askWave(
 }
 
 class ScanWave {
-  readonly #node: Coordination;
+  readonly #node: ReadDependencies;
   readonly #answers: ScanAnswers;
   readonly #classes: readonly VoterClass[];
   readonly #question: ScanQuestion;
@@ -50,7 +50,7 @@ class ScanWave {
   #open: number;
 
   constructor(
-    node: Coordination,
+    node: ReadDependencies,
     answers: ScanAnswers,
     classes: readonly VoterClass[],
     question: ScanQuestion,

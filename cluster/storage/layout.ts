@@ -33,9 +33,9 @@ import type { Partition } from '../ring/slots.js';
 /**
  * The layout that this code writes; the number stands in the store (see `upgrade.ts`). A folder that began with one below 7 may lack checksums,
  * and may have journal rows in RocksDB. 8 brought nothing but the number: commit 89bfc78 takes all folders of 7 for its own, and drops the
- * collections in them.
+ * collections in them. In 9 the header of a collection may have a second clock (`version/large-collection.ts`).
  */
-export const DISK_FORMAT = 8;
+export const DISK_FORMAT = 9;
 /** The lowest that this code reads. */
 export const DISK_FORMAT_MIN = 7;
 

@@ -1,5 +1,5 @@
 /** Brings rows that are decided to all nodes that are to hold them. */
-import type { ChangedKey } from '../coordinator/transaction/taken.js';
+import type { FinalRow } from '../quorum/write-all.js';
 import type { NodeId } from '../ring/ring.js';
 import type { ByPlace, RowsToApply } from './questions.js';
 import { placementOf, placeOf, type StrictNode, writtenOf } from './strict-node.js';
@@ -19,7 +19,7 @@ export async function applyRows(
   all: RowsToApply,
   { leads, missed }: Around = {},
 ): Promise<boolean> {
-  const byPlace = new Map<StrictPlace, ChangedKey[]>();
+  const byPlace = new Map<StrictPlace, FinalRow[]>();
   for (const row of all.rows) addTo(byPlace, placeOf(node, row.address), row);
   const written = [...terms].filter(([place]) => byPlace.has(place));
   // Nodes differ in the N of a key.
@@ -29,7 +29,7 @@ export async function applyRows(
     const ids = new Set([...idsOf(voters), ...writtenOf(node, place), leads?.get(place)]);
     for (const id of ids) if (id !== undefined) addTo(byNode, id, place);
   }
-  const rowsOf = (places: readonly StrictPlace[]): ChangedKey[] => places.flatMap((place) => byPlace.get(place) ?? []);
+  const rowsOf = (places: readonly StrictPlace[]): FinalRow[] => places.flatMap((place) => byPlace.get(place) ?? []);
   const synced = new Agreements();
   await node.calls.gather(
     node.questions.apply,

@@ -8,17 +8,18 @@
  *              the sender's folder (`folders.ts`) and hybrid clock; older: 0, or the life of the other process, if that runs on an older copy
  * ```
  */
-import { areElsewhere, fetchAnswers } from '../coordinator/collections/long-answers.js';
-import type { Coordination } from '../coordinator/coordination.js';
-import { askAnyway } from '../coordinator/leading/relay.js';
+
 import type { PeerSet } from '../peers.js';
+import { askAnyway } from '../quorum/eligibility/relay.js';
 import type { NodeId } from '../ring/ring.js';
+import { areElsewhere, fetchAnswers } from '../routing/long-answers.js';
 import { FieldReader, FieldWriter, readable } from '../wire/byte-fields.js';
 import type { Peer } from '../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 import { FOLDER_STATE, type Folders } from './folders.js';
 import { CALL_TRIES_MAX, PIECE_BYTES, PIECES_KEPT_MS } from './limits.js';
 import { decode, type Question, type Questions } from './questions.js';
+import type { StrictNode } from './strict-node.js';
 import type { Voter } from './terms.js';
 
 export interface Reply<Answer> {
@@ -45,7 +46,7 @@ export class Calls {
   #isStopped = false;
 
   constructor(
-    private readonly node: Pick<Coordination, 'hybridClock' | 'leads' | 'turns' | 'world'>,
+    private readonly node: Pick<StrictNode, 'hybridClock' | 'leads' | 'longAnswers' | 'world'>,
     private readonly peers: PeerSet,
     private readonly self: NodeId,
     private readonly folders: Folders,
@@ -115,7 +116,7 @@ export class Calls {
       if (given === undefined) return none();
       const writer = this.#head(0).u8(1);
       served.question.answer.write(writer, given);
-      answer(this.node.turns.longAnswers.short(writer.finish()) ?? NOTHING);
+      answer(this.node.longAnswers.short(writer.finish()) ?? NOTHING);
     });
   };
 
@@ -162,7 +163,7 @@ export class Calls {
       }
     }
     if (typeof reply === 'string') return undefined;
-    return areElsewhere(reply) ? fetchAnswers(reply, this.node.turns.longAnswers, () => peer) : reply;
+    return areElsewhere(reply) ? fetchAnswers(reply, this.node.longAnswers, () => peer) : reply;
   }
 
   #sendPiece(peer: Peer, body: Buffer): Promise<Buffer | string> {

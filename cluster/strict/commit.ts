@@ -8,12 +8,12 @@
  * ```
  */
 
-import type { StrictTransaction } from '../coordinator/strict-keys.js';
-import { letGoAt } from '../coordinator/transaction/let-go.js';
-import { type ChangedKey, LEAD_GONE } from '../coordinator/transaction/taken.js';
+import { LEADER_GONE } from '../executor/job.js';
+import type { StrictTransaction } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
 import type { RowsToWrite } from '../quorum/row-put.js';
+import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { joinClocks, type VersionVector } from '../version/object.js';
@@ -81,6 +81,7 @@ export class StrictCommit implements StrictTransaction {
   constructor(
     private readonly node: StrictNode,
     private readonly id: number,
+    private readonly unlock: (lead: Target, isUnsure: boolean) => void,
     private readonly ended: EndedVotes,
     private readonly learned: (place: StrictPlace, terms: Terms) => void,
   ) {
@@ -108,10 +109,10 @@ export class StrictCommit implements StrictTransaction {
     return { put, seen: () => this.#seen(owner) };
   }
 
-  async commit(leads: readonly Target[], rows: readonly ChangedKey[]): Promise<Failure | undefined> {
+  async commit(leads: readonly Target[], rows: readonly FinalRow[]): Promise<Failure | undefined> {
     const { hybridClock, folders } = this.node;
     const letGo = (isUnsure: boolean): void => {
-      for (const lead of leads) void letGoAt(this.node, lead, this.id, isUnsure);
+      for (const lead of leads) this.unlock(lead, isUnsure);
     };
     const refusal = this.#refusal(rows);
     if (refusal !== undefined) {
@@ -133,15 +134,15 @@ export class StrictCommit implements StrictTransaction {
     if (verdicts.has(VERDICT.noRoom)) return NO_ROOM;
     // The leads may not know yet that their epochs are over.
     if (verdicts.has(VERDICT.heard)) await askFate(this.node, vote);
-    return LEAD_GONE;
+    return LEADER_GONE;
   }
 
-  #refusal(rows: readonly ChangedKey[]): Failure | undefined {
+  #refusal(rows: readonly FinalRow[]): Failure | undefined {
     const { calls, databases } = this.node;
     if (bytesOf(rows) > VOTE_BYTES_MAX) return TOO_LONG;
     const areThere = [...this.#terms.values()].every(({ voters }) => mayBeMajority(voters, calls.reaches));
     const areGiven = rows.every(({ address }) => this.#terms.has(placeOf(this.node, address)));
-    return areThere && areGiven && this.#databases === databases.stamp ? undefined : LEAD_GONE;
+    return areThere && areGiven && this.#databases === databases.stamp ? undefined : LEADER_GONE;
   }
 
   /** Places that can't do without any voter come first. If one of these is dead, the others never hear of the vote, and their keys stay free. */
@@ -179,7 +180,7 @@ export class StrictCommit implements StrictTransaction {
   async #finish({ id, rows }: Vote, leads: readonly Target[]): Promise<void> {
     const { node } = this;
     const missed = (who: NodeId): void => {
-      for (const lead of leads) if (lead.id === who) void letGoAt(node, lead, this.id, true);
+      for (const lead of leads) if (lead.id === who) this.unlock(lead, true);
     };
     const bytes = bytesOf(rows);
     node.counters.coordinated_puts += rows.length;
@@ -197,7 +198,7 @@ export class StrictCommit implements StrictTransaction {
     do {
       const { fate } = await askFate(this.node, vote);
       if (fate === FATE.open || fate === FATE.committed) return undefined;
-      if (fate !== undefined) return fate === FATE.absent ? LEAD_GONE : NOT_KNOWN;
+      if (fate !== undefined) return fate === FATE.absent ? LEADER_GONE : NOT_KNOWN;
     } while (world.clock.monotonicUs() < untilUs && (await pause.sleep(AGAIN_MS)));
     return NOT_KNOWN;
   }
@@ -206,7 +207,7 @@ export class StrictCommit implements StrictTransaction {
   async #seen(owner: Address): Promise<VersionVector | Failure> {
     const place = placeOf(this.node, owner);
     const [terms, lead] = [this.#terms.get(place), this.#leads.get(place)];
-    if (terms === undefined || lead === undefined) return LEAD_GONE;
+    if (terms === undefined || lead === undefined) return LEADER_GONE;
     const answered = new Agreements();
     const isEnough = (): boolean => answered.of(place).has(lead) && answered.areEnough([[place, terms]]);
     let clock: VersionVector = new Map();
@@ -220,7 +221,7 @@ export class StrictCommit implements StrictTransaction {
       },
       isEnough,
     );
-    return isEnough() ? clock : LEAD_GONE;
+    return isEnough() ? clock : LEADER_GONE;
   }
 }
 
@@ -229,6 +230,6 @@ function votersOf(places: readonly (readonly [StrictPlace, Terms])[]): NodeId[] 
   return idsOf([...lists].flat());
 }
 
-function bytesOf(rows: readonly ChangedKey[]): number {
+function bytesOf(rows: readonly FinalRow[]): number {
   return rows.reduce((bytes, { address, object }) => bytes + address.key.length + object.length, 0);
 }

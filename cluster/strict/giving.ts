@@ -1,13 +1,16 @@
 /** Before a lead gives strict keys to a transaction: it has an epoch, no earlier vote on them is open, and its own copy has all that is decided. */
-import { knownRows } from '../coordinator/collections/collection-writer.js';
-import type { KeysGiven } from '../coordinator/strict-keys.js';
-import type { ChangedKey } from '../coordinator/transaction/taken.js';
+
+import { hideByOwnHead } from '../collections/agreement.js';
+import { loadRows, storeFailure } from '../collections/row-source.js';
+import type { KeysGiven } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import { inParts } from '../in-parts.js';
+import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { highestCounter, newestKind } from '../version/encoded.js';
 import { LARGE } from '../version/kinds.js';
+import { Peer } from '../wire/peer.js';
 import type { Epochs, OwnEpoch } from './epochs.js';
 import { AGAIN_MS, MAJORITY_WAIT_MS, READS_A_STEP } from './limits.js';
 import { mergeRows } from './own-rows.js';
@@ -74,7 +77,7 @@ async function readMajority(
   addresses: readonly Address[],
 ): Promise<Failure | undefined> {
   const { calls, hybridClock, questions, replica } = node;
-  const unknown = await knownRows(node, addresses);
+  const unknown = await loadRows(node.replica, addresses);
   if (unknown !== undefined) return unknown;
   const needed = new Map<StrictPlace, Terms>();
   const byNode = new Map<NodeId, KeyAsked[]>();
@@ -87,7 +90,7 @@ async function readMajority(
     for (const id of idsOf(its?.voters ?? [])) addTo(byNode, id, { address, fingerprint });
   }
   const answered = new Agreements();
-  const rows: ChangedKey[] = [];
+  const rows: FinalRow[] = [];
   await calls.gather(
     questions.read,
     Array.from(byNode, ([id, keys]) => [id, { databases: 0, keys }]),
@@ -104,11 +107,17 @@ async function readMajority(
   );
   for (const [place, { voters }] of needed) if (!isMajority(voters, answered.of(place))) return noMajority(place);
   const failure =
-    rows.length === 0 ? undefined : ((await mergeRows(node, [...rows])) ?? (await knownRows(node, addresses)));
+    rows.length === 0 ? undefined : ((await mergeRows(node, [...rows])) ?? (await loadRows(node.replica, addresses)));
   if (failure !== undefined) return failure;
   const large = addresses.filter((address) => isLarge(node, address));
   const failures = await Promise.all(large.map((address) => readElements(node, address, terms, answered)));
   return failures.find((each) => each !== undefined);
+}
+
+/** Exchanges the rows that differ. */
+async function hasSameRows(node: StrictNode, address: Address, peer: Peer): Promise<boolean> {
+  hideByOwnHead(node, address);
+  return (await node.large.agreement.withPeer(address, peer).catch(storeFailure)) === true;
 }
 
 function isLarge({ replica }: StrictNode, address: Address): boolean {
@@ -129,7 +138,7 @@ async function readElements(
   for (const [id, folder] of answered.of(place)) {
     const peer = node.peers.get(id);
     if (isEnough()) break;
-    if (peer !== undefined && (await node.turns.agree(address, peer))) equal.set(id, folder);
+    if (peer !== undefined && (await hasSameRows(node, address, peer))) equal.set(id, folder);
   }
   for (const counter of node.replica.elements.clock(address).values()) node.hybridClock.observe(counter);
   return isEnough() ? undefined : noMajority(place);

@@ -1,8 +1,8 @@
 /** The rows of strict keys at this node's replica: it takes those that are decided, and shows them to leads and readers. */
-import { storeFailure } from '../coordinator/collections/agreed.js';
-import type { ChangedKey } from '../coordinator/transaction/taken.js';
+import { storeFailure } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
 import { inParts } from '../in-parts.js';
+import type { FinalRow } from '../quorum/write-all.js';
 import { LOG, REFUSED, STORED } from '../replica/replica.js';
 import { NO_ROOM, whenKnown } from '../replica/when-known.js';
 import type { Address } from '../ring/address.js';
@@ -27,7 +27,7 @@ export function serveRows(node: StrictNode, voting: Voting): void {
 /** Merges rows into the own replica. `merged` is called when reads here show all of them. Resolves when the store has them. */
 export async function mergeRows(
   node: StrictNode,
-  rows: readonly ChangedKey[],
+  rows: readonly FinalRow[],
   merged: () => void = () => undefined,
 ): Promise<Failure | undefined> {
   let left = rows.length;
@@ -42,7 +42,7 @@ export async function mergeRows(
 
 function mergeSome(
   { hybridClock, replica }: StrictNode,
-  rows: readonly ChangedKey[],
+  rows: readonly FinalRow[],
   merged: (() => void) | undefined,
 ): Promise<Failure | undefined> {
   const group = {
@@ -67,13 +67,14 @@ async function apply(
   { vote, transaction, rows }: RowsToApply,
   from: NodeId,
 ): Promise<null | undefined> {
-  const { disk, leads, takenKeys } = node;
+  const { disk, leads } = node;
+  const grants = node.grants();
   const failure = await mergeRows(node, rows, () => {
     voting.applied(vote);
     // The next transaction builds on the lead's own copy.
-    takenKeys.letGo(from, transaction);
+    grants.unlock(from, transaction);
   });
-  if (failure?.code === 'StoreFailed' && takenKeys.areSome) leads.stepBack();
+  if (failure?.code === 'StoreFailed' && grants.hasGrants) leads.stepBack();
   return failure === undefined && (rows.length === 0 || (await disk.syncLater())) ? null : undefined;
 }
 

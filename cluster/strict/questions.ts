@@ -2,8 +2,8 @@
  * What nodes ask each other about strict keys (`QUERY_KIND.strict`), and the rows that voters keep. The bytes follow from these tables
  * (`wire/codecs.ts`), so codes and fields are append-only. `calls.ts` has what stands before them.
  */
-import { checked, readAddress, writeAddress } from '../coordinator/transaction/message.js';
-import type { ChangedKey } from '../coordinator/transaction/taken.js';
+
+import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { ObjectBytes } from '../version/codec.js';
@@ -12,6 +12,7 @@ import { objectAlone } from '../version/encoded.js';
 import type { VersionVector } from '../version/object.js';
 import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
 import { type Codec, FLAG, fieldsOf, listOf, mapOf, maybe, NO_FIELDS, TEXT, U8, U32, U64 } from '../wire/codecs.js';
+import { checked, readAddress, writeAddress } from '../wire/row-fields.js';
 import { LISTS_KEPT_MAX } from './limits.js';
 import { PREFIXES, type Prefixes } from './rules.js';
 import {
@@ -98,7 +99,7 @@ export interface RowsToApply {
   readonly vote: VoteId;
   /** The transaction of the asking node whose keys are free then. 0: none. */
   readonly transaction: number;
-  readonly rows: readonly ChangedKey[];
+  readonly rows: readonly FinalRow[];
 }
 
 /** How far a node is with the rules that it knows: the steps that are done, and what hinders the next one. */
@@ -178,7 +179,7 @@ export function questionsOf(partitionCount: number) {
     write: (to, value) => writeAddress(to, value, partitionCount),
     read: (from) => readAddress(from, partitionCount),
   };
-  const rows = listOf(fieldsOf<ChangedKey>({ address, object: OBJECT }));
+  const rows = listOf(fieldsOf<FinalRow>({ address, object: OBJECT }));
   const terms = fieldsOf<Terms>({ epoch: U64, voters: votersCodec() });
   const epochs = mapOf(place, U64);
   const vote = fieldsOf<Vote>({ id: TEXT, epochs, rows });

@@ -2,8 +2,9 @@
  * HOT PATH. Reads a strict key without its lead, in one round. A majority of its voters has to be in the same epoch, and to have no open vote on
  * the key. Each write that is decided is then in the rows of one of them. The reads of a turn share one question to each node.
  */
-import type { QuickDone } from '../coordinator/strict-keys.js';
-import { tidiedValue } from '../coordinator/transaction/one-value.js';
+
+import { tidiedValue } from '../executor/one-value.js';
+import type { QuickDone } from '../executor/strict-keys.js';
 import { inParts } from '../in-parts.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';

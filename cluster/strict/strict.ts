@@ -1,10 +1,11 @@
 /** Strict keyspaces (README.md). Puts the parts together. */
+
 import { Pause } from '../background/pause.js';
 import type { BackgroundTask } from '../background/task.js';
-import { Session } from '../coordinator/asking/session.js';
-import type { KeysGiven, QuickDone, StrictKeys, StrictTransaction } from '../coordinator/strict-keys.js';
-import { tidiedValue } from '../coordinator/transaction/one-value.js';
+import { tidiedValue } from '../executor/one-value.js';
+import type { KeysGiven, QuickDone, StrictKeys, StrictTransaction } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
+import type { Target } from '../placement/target.js';
 import { type Store, StoreError } from '../ports/store.js';
 import { type Address, isElement } from '../ring/address.js';
 import type { Place } from '../transfer/roles.js';
@@ -68,7 +69,7 @@ export class Strict implements StrictKeys, BackgroundTask {
     const folders = new Folders(world, disk, rows);
     const questions = questionsOf(routes.partitionCount);
     const calls = new Calls(around, peers, self, folders, questions);
-    const node = { ...around, calls, disk, folders, pause: new Pause(world.timers), questions, strict: this };
+    const node = { ...around, calls, disk, folders, pause: new Pause(world.timers), questions };
     this.#node = node;
     this.#texts = parts.texts;
     this.answer = calls.answer;
@@ -135,8 +136,8 @@ export class Strict implements StrictKeys, BackgroundTask {
     return this.#turning.serves(address.key) ? this.#reads.read(address, done) : undefined;
   }
 
-  begin(id: number): StrictTransaction {
-    return new StrictCommit(this.#node, id, this.#ended, this.#reads.learned);
+  begin(id: number, unlock: (lead: Target, isUnsure: boolean) => void): StrictTransaction {
+    return new StrictCommit(this.#node, id, unlock, this.#ended, this.#reads.learned);
   }
 
   give(addresses: readonly Address[]): Promise<KeysGiven | Failure | undefined> {
@@ -146,7 +147,7 @@ export class Strict implements StrictKeys, BackgroundTask {
   touch(address: Address): Promise<boolean> {
     return new Promise((resolve) => {
       const wanted = [{ address, reads: true }];
-      new Session(this.#node).transact(
+      this.#node.openSession().transact(
         wanted,
         (_within, end) => end(),
         (failure) => resolve(failure === undefined),

@@ -1,5 +1,5 @@
 /** Who votes on the keys of a place, and what they vote on. Pure. */
-import type { ChangedKey } from '../coordinator/transaction/taken.js';
+import type { FinalRow } from '../quorum/write-all.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 
@@ -47,7 +47,7 @@ export interface Vote {
   /** Of all keys that it has read or written: the epoch in which it was given them. */
   readonly epochs: ReadonlyMap<StrictPlace, number>;
   /** Final. Without rows a vote only asks whether the epochs still hold, and is not kept. */
-  readonly rows: readonly ChangedKey[];
+  readonly rows: readonly FinalRow[];
 }
 
 export function counterIn(id: VoteId): number {

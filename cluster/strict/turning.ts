@@ -173,12 +173,12 @@ export class Turning implements Founding {
   }
 
   async #endWrites(): Promise<string> {
-    const { disk, keyLines, keyspaces, writes } = this.node;
+    const { disk, table, keyspaces, writes } = this.node;
     const other = [...this.#rules.wanted].find(([prefix, n]) => n > 0 && keyspaces.of(prefix).n !== n);
     if (other !== undefined) return `where the strict keys do not have N = ${other[1]}`;
     if (this.parts.evicts()) return 'where keys are evicted';
     await new Promise<void>((resolve) =>
-      keyLines.whenEnded(
+      table.whenUnlocked(
         () => true,
         () => writes.whenAnswered(resolve),
       ),

@@ -19,10 +19,14 @@ const AHEAD = 'ffffffff';
  * waits can then stand beside each other as siblings, and the next one takes the place of what was there before both.
  */
 export function aheadOf(actor: ActorId, hidden: VersionVector): ActorId {
+  const [one, other] = aheadActorsOf(actor);
+  return (hidden.get(one) ?? 0) > (hidden.get(other) ?? 0) ? other : one;
+}
+
+export function aheadActorsOf(actor: ActorId): ActorId[] {
   let hash = 0x811c9dc5;
   for (const byte of actorBytes(actor)) hash = Math.imul(hash ^ byte, 0x01000193);
-  const [one, other] = [hash >>> 0, ~hash >>> 0].map((id) => (AHEAD + id.toString(16).padStart(8, '0')) as ActorId);
-  return (hidden.get(one) ?? 0) > (hidden.get(other) ?? 0) ? other : one;
+  return [hash >>> 0, ~hash >>> 0].map((id) => (AHEAD + id.toString(16).padStart(8, '0')) as ActorId);
 }
 
 /** Whether a head that hides `hidden` shows no row with this last write. */

@@ -2,11 +2,12 @@
  * Those who wait for something in their keys. Each key's lead, the first reachable primary, keeps a line of them. Their own
  * node tells it who waits, again and again, and when they are called it lets them try.
  */
+
 import { ask } from '../background/peer-calls.js';
-import { leadOf } from '../coordinator/coordinate.js';
-import type { Coordination } from '../coordinator/coordination.js';
 import type { PeerSet } from '../peers.js';
 import type { Timer } from '../ports/timers.js';
+import type { QuorumDependencies } from '../quorum/dependencies.js';
+import { leaderOf } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { CollectionType } from '../version/collection.js';
@@ -52,7 +53,7 @@ interface OwnWaiter extends Waits {
 }
 
 export class Waiting {
-  readonly #node: Coordination;
+  readonly #node: QuorumDependencies;
   readonly #peers: PeerSet;
   readonly #self: NodeId;
   readonly #own = new Map<number, OwnWaiter>();
@@ -60,7 +61,7 @@ export class Waiting {
   #tellsAgain: Timer | undefined;
   #tellsSoon = false;
 
-  constructor(node: Coordination, peers: PeerSet, self: NodeId) {
+  constructor(node: QuorumDependencies, peers: PeerSet, self: NodeId) {
     this.#node = node;
     this.#peers = peers;
     this.#self = self;
@@ -196,7 +197,7 @@ export class Waiting {
       const { id, type, group } = own;
       if (kind === 'enter') own.places = own.addresses();
       for (const address of own.places) {
-        const lead = leadOf(this.#node, address);
+        const lead = leaderOf(this.#node, address);
         if (lead === undefined) continue;
         const places = byLead.get(lead.peer) ?? [];
         byLead.set(lead.peer, places);

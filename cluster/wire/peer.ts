@@ -31,7 +31,6 @@ import {
   getBodyBytes,
   messageName,
   PUT,
-  PUT_COMPARED,
   PUT_REPLY,
   putBodyBytes,
   putHintedBodyBytes,
@@ -189,22 +188,15 @@ export class Peer implements ConnectionOwner, WatchedLink {
   /**
    * Asks the peer to merge `object[0 .. objectLength)`. The bytes are copied. `durability`: what the peer must do
    * before it answers. If the peer can't be reached, or the request can't be sent, `handler.failed` is called before
-   * this returns. That is so for all requests. `compares`: the peer also says whether it holds more than that.
+   * this returns. That is so for all requests.
    */
-  put(
-    handler: ReplyHandler,
-    address: Address,
-    durability: number,
-    object: Buffer,
-    objectLength: number,
-    compares = false,
-  ): void {
+  put(handler: ReplyHandler, address: Address, durability: number, object: Buffer, objectLength: number): void {
     const connection = this.admit(handler, putBodyBytes(address, objectLength), address);
     if (connection === undefined) return;
     const id = this.issue(handler, PUT_REPLY, connection);
     if (id < 0) return;
     const { writer } = connection;
-    const kind = compares ? PUT_COMPARED : PUT;
+    const kind = PUT;
     appendPut(writer.out, id, address, durability, object, objectLength, kind);
     writer.appended();
   }

@@ -3,7 +3,8 @@
  */
 
 export const VERSION_MIN = 11;
-export const VERSION_MAX = 11;
+/** 12 has the messages of 11, and allows disk format 9. */
+export const VERSION_MAX = 12;
 
 /** The reason for refusing a peer whose highest version is below `VERSION_MIN`. */
 export function unsupportedVersion(version: number): string {

@@ -1,5 +1,5 @@
 /** What a transaction costs the processors of the nodes that take part, and which messages it is charged for. */
-import { decodeQuestion } from '../../cluster/coordinator/transaction/message.js';
+import { decodeQuestion } from '../../cluster/compat/lock-messages.js';
 import { FrameDecoder } from '../../cluster/wire/frames.js';
 import { PUT, PUT_TOGETHER, QUERY } from '../../cluster/wire/messages.js';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';

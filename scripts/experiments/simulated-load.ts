@@ -1,5 +1,5 @@
 /** A simulated cluster whose nodes do one thing at a time, under as many transactions as it takes. */
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { Machine } from '../../test/simulation/machine.js';
 import { Prng } from '../../test/simulation/prng.js';

@@ -6,11 +6,12 @@
  *   `%` | losses, one bit for each index in `LOSSES`, u8 | payload                          for `DUMP … VERSION`
  * ```
  */
+
+import type { Work } from '../../cluster/collections/key-command.js';
 import type { CollectionType, Element } from '../../cluster/version/collection.js';
 import { elementsPayload, streamPayload } from '../rdb/collection-payload.js';
 import { LOSSES, type Loss, versionedPayload } from '../rdb/versioned-payload.js';
 import type { Stream } from './stream.js';
-import type { Work } from './work.js';
 
 /** No encoded collection and no error reply begins so. */
 export const DUMPED = 36;

@@ -1,5 +1,7 @@
 /** `HSCAN`, `SSCAN` and `ZSCAN`. A scan gives every element that is there all the time, and can go on at any node. */
-import { NAME_CURSOR_MIN, type ScanStep } from '../../cluster/ports/commands.js';
+
+import type { ScanStep } from '../../cluster/collections/key-command.js';
+import { NAME_CURSOR_MIN } from '../../cluster/collections/key-command.js';
 import { INVALID_CURSOR, parseCursor, parseScanOptions } from '../commands/arguments/scan-arguments.js';
 import type { ByName, ScanPage } from './by-name.js';
 import type { KeyFunction } from './key-type.js';

@@ -1,30 +1,30 @@
-/**
- * Commands that are functions of one key. Those that write run at the node that coordinates the key, one after the other, and the answer
- * travels back as it is. Those that only read run here, on what R replicas hold. In a transaction or a script all run on its view.
- */
+/** HOT PATH. Commands that are functions of one key, in the form in which the executor runs them and nodes forward them. */
 
 import { getHeapStatistics } from 'node:v8';
-import { requestBytes } from '../../cluster/coordinator/changes/command.js';
-import { TOO_MANY } from '../../cluster/coordinator/collections/opening.js';
-import type { PackedElements } from '../../cluster/packed/packed-elements.js';
-import type { CommandRequest, Gap, KeyHeld, OpenKey, OpenWith } from '../../cluster/ports/commands.js';
+import type { DataType } from '../../cluster/collections/data-type.js';
+import type { CommandSet, KeyCommand, KeyContext, Need, Work } from '../../cluster/collections/key-command.js';
+import { LiveValue } from '../../cluster/collections/live-value.js';
+import { TOO_MANY } from '../../cluster/collections/row-loader.js';
 import { binaryText } from '../../cluster/short-bytes.js';
-import type { CollectionType, Element } from '../../cluster/version/collection.js';
-import type { Written } from '../../cluster/version/encoded.js';
-import { LARGE } from '../../cluster/version/kinds.js';
-import { decodeHead } from '../../cluster/version/large-collection.js';
+import { WRONG_TYPE } from '../../cluster/updates/held.js';
+import type { ActorId } from '../../cluster/version/actor.js';
+import type { Element } from '../../cluster/version/collection.js';
+import { encodeCollection } from '../../cluster/version/collection.js';
 import { FieldReader, FieldWriter, MalformedFields } from '../../cluster/wire/byte-fields.js';
 import { ReplyBuffer, type RespVersion } from '../resp/reply-buffer.js';
 import { BufferPool } from '../resp/reply-memory.js';
-import { TOLD } from './key-facts.js';
-import type { Changes, KeyFunction } from './key-type.js';
-import { goesByNames, namesLookedAt, onlyAdds, onlyLooks } from './named-elements.js';
-import { OnceOpen, type Types } from './once-open.js';
-import { MOMENT, SAMPLE } from './sample.js';
-import { joined, type Work, workNow } from './work.js';
+import { dumpOpen } from './dumped-key.js';
+import { askingFacts, CHANGED, IS_MISSING, REMOVED, TOLD, WAS_MISSING } from './key-facts.js';
+import type { KeyFunction } from './key-type.js';
+import { elementsNeeded, goesByNames, onlyAdds } from './named-elements.js';
+import { encodeSample, MOMENT, SAMPLE } from './sample.js';
+import { eachOf, joined } from './work.js';
 
 /** A collection that is read as one value becomes objects of up to 400 bytes each. V8 ends a process whose heap is full. */
 const AS_OBJECTS_MAX = (0.7 * getHeapStatistics().heap_size_limit) / 400;
+const NOTHING = Buffer.alloc(0);
+/** What an encoded element takes beside its name and value. */
+const ELEMENT_BYTES = 14;
 const WORDS_MAX = 2 ** 21;
 /** Longer than any name of a command or an option. */
 const WORD_SHOWN_MAX = 32;
@@ -43,20 +43,6 @@ export function encodeRequest(words: readonly Buffer[], resp: RespVersion): Buff
   return writer.finish();
 }
 
-/** The same, for a node that may run it itself: then nobody needs the bytes. */
-export class KeyRequest {
-  readonly tellsFacts = false;
-
-  constructor(
-    readonly args: readonly Buffer[],
-    readonly resp: RespVersion,
-  ) {}
-
-  get bytes(): Buffer {
-    return encodeRequest(this.args, this.resp);
-  }
-}
-
 /** The first words of a request that `encodeRequest` has written, at most `count`, and of long ones the beginning. */
 export function firstWords(request: Buffer, count: number): string[] {
   const reader = new FieldReader(request);
@@ -68,216 +54,171 @@ export function firstWords(request: Buffer, count: number): string[] {
 /** What makes lists, streams and arrays longer, and needs all their elements. */
 const LENGTHENS: ReadonlySet<string> = new Set(['lpush', 'rpush', 'lpushx', 'rpushx', 'linsert', 'xadd', 'arinsert']);
 
-/** Opens keys for what `encodeRequest` has written. */
-export function openKeysWith(functions: ReadonlyMap<string, KeyFunction>): OpenWith {
-  const out = new ReplyBuffer(new BufferPool());
-  const types = new Map(Array.from(functions.values(), ({ type }) => [type.name, type]));
-  const open = (held: KeyHeld): OpenKey => new FunctionsOnKey(functions, types, held, out);
-  return Object.assign(open, {
-    namesIn: (request: CommandRequest) => namesLookedAt(readRequest(request).args),
-    onlyLooks: (request: CommandRequest) => onlyLooks(readRequest(request).args),
-    scanIn(request: CommandRequest) {
-      const { args } = readRequest(request);
-      return functions.get(nameIn(args))?.scanIn?.(args);
-    },
-    takesSample: (request: CommandRequest) =>
-      [SAMPLE, MOMENT].some((name) => readRequest(request).args[0]?.equals(name)),
-    isMerged: (request: CommandRequest) => onlyAdds(readRequest(request).args),
-  });
-}
+/** Replies are written here and copied out. A command that pauses takes the buffer with it. */
+let replies = new ReplyBuffer(new BufferPool());
 
-function nameIn([name]: readonly Buffer[]): string {
-  return name === undefined ? '' : binaryText(name).toLowerCase();
-}
-
-function readRequest(request: CommandRequest): Pick<Read, 'args' | 'resp' | 'tellsFacts'> {
-  if (request instanceof KeyRequest) return request;
-  const reader = new FieldReader(requestBytes(request));
-  const resp = reader.u8() === 3 ? 3 : 2;
-  const count = reader.u32();
-  if (count > WORDS_MAX) throw new MalformedFields('a command has too many words');
-  const args: Buffer[] = [];
-  while (args.length < count) args.push(reader.bytes());
-  return { args, resp, tellsFacts: !reader.isAtEnd() };
-}
-
-/** A request that was read. */
-interface Read {
+/** What the function of a command has in common with all of its calls. */
+export interface NamedFunction extends KeyFunction {
+  /** In lower case. */
   readonly name: string;
-  readonly args: readonly Buffer[];
-  /** Undefined: this node does not know it. */
-  readonly found: KeyFunction | undefined;
-  readonly resp: RespVersion;
-  readonly tellsFacts: boolean;
+  readonly visitsAll: boolean;
 }
 
-class FunctionsOnKey implements OpenKey {
-  readonly #functions: ReadonlyMap<string, KeyFunction>;
-  readonly #types: Types;
-  readonly #key: OnceOpen;
-  readonly #out: ReplyBuffer;
-  #tellsFacts = false;
-  room: OpenKey['room'] = 'enough';
-  isUsedWhole = false;
+export function namedFunction(name: string, called: KeyFunction): NamedFunction {
+  return { ...called, name, visitsAll: called.scanIn === undefined && !goesByNames(name) };
+}
 
-  constructor(functions: ReadonlyMap<string, KeyFunction>, types: Types, held: KeyHeld, out: ReplyBuffer) {
-    const { newest } = held;
-    this.#functions = functions;
-    this.#types = types;
-    this.#key = new OnceOpen(held, newest?.kind === LARGE ? types.get(decodeHead(newest.value).type) : undefined);
-    // Others may write while the reply of a large collection grows.
-    this.#out = held.elements === undefined ? out : new ReplyBuffer(new BufferPool());
+/** A call of a function. With `tellsFacts` the answer ends with the facts of `key-facts.ts`. */
+export class KeyRequest implements KeyCommand {
+  constructor(
+    private readonly called: NamedFunction,
+    private readonly args: readonly Buffer[],
+    private readonly resp: RespVersion,
+    private readonly tellsFacts = false,
+  ) {}
+
+  get bytes(): Buffer {
+    const bytes = encodeRequest(this.args, this.resp);
+    return this.tellsFacts ? askingFacts(bytes) : bytes;
   }
 
-  runInSteps(request: CommandRequest): Buffer | Promise<Buffer> {
-    const answer = this.#answer(this.#read(request));
-    if (Buffer.isBuffer(answer)) return answer;
-    const first = answer.next();
-    if (first.done === true) return first.value;
-    return (async () => {
-      for (;;) {
-        await new Promise<void>((resolve) => void setImmediate(resolve));
-        const { done, value } = answer.next();
-        if (done === true) return value;
-      }
-    })();
+  get argumentCount(): number {
+    return this.args.length;
   }
 
-  run(request: CommandRequest): Buffer {
-    return this.#answerNow(this.#read(request));
+  get type(): DataType {
+    return this.called.type;
   }
 
-  runOnSame(request: CommandRequest): Buffer | undefined {
-    const asked = this.#read(request);
-    return asked.found !== undefined && this.#key.staysOpenFor(asked.found.type) ? this.#answerNow(asked) : undefined;
+  get merges(): boolean {
+    return onlyAdds(this.called.name, this.args);
   }
 
-  #answerNow(asked: Read): Buffer {
-    const answer = this.#answer(asked);
-    return Buffer.isBuffer(answer) ? answer : workNow(answer);
+  get visitsAll(): boolean {
+    return this.called.visitsAll;
   }
 
-  #taken(): Buffer {
-    if (this.#tellsFacts) this.#out.raw(Buffer.of(this.#key.facts));
-    const answer = this.#out.takeAll();
-    this.#out.clear();
-    return answer;
+  need(): Need {
+    const { name, scanIn } = this.called;
+    return scanIn === undefined ? elementsNeeded(name, this.args) : { kind: 'scan', ...scanIn(this.args) };
   }
 
-  #read(request: CommandRequest): Read {
-    const { args, resp, tellsFacts } = readRequest(request);
-    const name = nameIn(args);
-    return { name, args, found: this.#functions.get(name), resp, tellsFacts };
+  run(live: LiveValue | undefined, { nowMs, place }: KeyContext): Buffer | Work<Buffer> {
+    if (live === undefined) return errorReply(WRONG_TYPE);
+    if (live.isFull && LENGTHENS.has(this.called.name)) return errorReply(`OOM ${TOO_MANY.reason}`);
+    const out = replies;
+    const { length } = live.log;
+    const wasMissing = this.tellsFacts && live.isMissing;
+    // A command that has met a gap leaves a part of its reply behind.
+    out.clear();
+    out.resp = this.resp;
+    const result = this.called.run(live.value, { args: this.args, out, nowMs, place, scans: live.scans });
+    if (typeof result !== 'object') return this.#answer(live, out, result, length, wasMissing);
+    const first = result.next();
+    if (first.done === true) return this.#answer(live, out, first.value, length, wasMissing);
+    replies = new ReplyBuffer(new BufferPool());
+    return this.#goOn(result, (error) => this.#answer(live, out, error, length, wasMissing));
   }
 
-  #answer({ name, args, found, resp, tellsFacts }: Read): Buffer | Work<Buffer> {
-    const out = this.#out;
-    out.resp = resp;
-    this.#tellsFacts = tellsFacts;
-    if (found === undefined && args[0]?.equals(SAMPLE)) return this.#told(this.#key.sample());
-    if (found === undefined && args[0]?.equals(MOMENT)) return this.#told(this.#key.moment());
-    if (this.room === 'part' && namesLookedAt(args) === undefined) return this.#ended(`ERR ${TOO_MANY.reason}`);
-    if (this.room === 'full' && LENGTHENS.has(name)) return this.#ended(`OOM ${TOO_MANY.reason}`);
-    const isTooMany = name === ALL_ELEMENTS && args[2] === undefined && this.#key.size > AS_OBJECTS_MAX;
-    if (isTooMany) return this.#ended(`ERR ${TOO_MANY.reason}`);
-    if (name === ALL_ELEMENTS) return this.#whole(args);
-    this.isUsedWhole ||= found !== undefined && found.scanIn === undefined && !goesByNames(name);
-    const error = found === undefined ? `ERR this node does not know ${name}` : this.#key.begin(found, args, out);
-    return typeof error === 'object' ? this.#endedLater(error) : this.#ended(error);
+  *#goOn(work: Work<string | undefined>, answer: (error: string | undefined) => Buffer): Work<Buffer> {
+    yield;
+    return answer(yield* work);
   }
 
-  /** The last byte of an answer may be anything, so those who ask for facts always get some. */
-  #told(answer: Buffer): Buffer {
-    return this.#tellsFacts ? Buffer.concat([answer, Buffer.of(TOLD)]) : answer;
-  }
-
-  *#whole([, most, form]: Read['args']): Work<Buffer> {
-    const pieces = yield* this.#key.whole(
-      most === undefined ? Number.POSITIVE_INFINITY : Number(most),
-      form?.toString('latin1'),
-    );
-    // As `#told`.
-    return yield* joined(this.#tellsFacts ? [...pieces, Buffer.of(TOLD)] : pieces);
-  }
-
-  *#endedLater(work: Work<string | undefined>): Work<Buffer> {
-    return this.#ended(yield* work);
-  }
-
-  #ended(error: string | undefined): Buffer {
+  /** `length` is that of the log before the command. */
+  #answer(live: LiveValue, out: ReplyBuffer, error: string | undefined, length: number, wasMissing: boolean): Buffer {
+    const { log } = live;
     if (error !== undefined) {
-      this.#tellsFacts = false;
-      this.#out.clear();
-      this.#out.error(error, 'latin1');
+      if (log.length > length) live.rollback(length);
+      return errorReply(error);
     }
-    return this.#taken();
+    if (this.tellsFacts) {
+      const missing = (wasMissing ? WAS_MISSING : 0) | (live.isMissing ? IS_MISSING : 0);
+      const changed = (log.length > length ? CHANGED : 0) | (log.hasDeleted ? REMOVED : 0);
+      out.raw(Buffer.of(TOLD | missing | changed | log.marks));
+    }
+    return out.takeAll();
   }
+}
 
-  written(): Written | undefined {
-    return this.#key.written();
-  }
+function errorReply(text: string): Buffer {
+  replies.clear();
+  replies.error(text, 'latin1');
+  return replies.takeAll();
+}
 
-  changes(): ReadonlyMap<string, Element | undefined> | null {
-    return this.#key.changes();
-  }
+/** The functions by the names of their commands, for the executor. */
+export function commandSetOf(functions: ReadonlyMap<string, NamedFunction>): CommandSet {
+  return {
+    types: new Map(Array.from(functions.values(), ({ type }) => [type.name, type])),
+    decode(bytes) {
+      const reader = new FieldReader(bytes);
+      const resp = reader.u8() === 3 ? 3 : 2;
+      const count = reader.u32();
+      if (count > WORDS_MAX) throw new MalformedFields('a command has too many words');
+      const args: Buffer[] = [];
+      while (args.length < count) args.push(reader.bytes());
+      const tellsFacts = !reader.isAtEnd();
+      const name = args.length === 0 ? '' : binaryText(args[0]).toLowerCase();
+      const called = functions.get(name);
+      return called ? new KeyRequest(called, args, resp, tellsFacts) : inspection(name, args, bytes, tellsFacts);
+    },
+  };
+}
 
-  savepoint(): () => void {
-    return this.#key.savepoint();
+/** A request about a collection as a whole, whatever its type: `ALL_ELEMENTS`, `SAMPLE` or `MOMENT`. */
+function inspection(name: string, args: readonly Buffer[], bytes: Buffer, tellsFacts: boolean): KeyCommand {
+  const common = { bytes, argumentCount: args.length, type: undefined, merges: false, visitsAll: false };
+  // The last byte of an answer may be anything, so a request for facts always gets some.
+  const facts = tellsFacts ? [Buffer.of(TOLD)] : [];
+  if (name === ALL_ELEMENTS) {
+    return { ...common, need: () => ({ kind: 'any' }), run: (live, { nowMs }) => whole(live, args, nowMs, facts) };
   }
+  const answer = (live: LiveValue | undefined, key: KeyContext): Buffer => {
+    if (!key.isManyRows) return NOTHING;
+    if (args[0].equals(MOMENT)) return Buffer.from(`:${key.nextDot().counter}\r\n`);
+    return live?.type.name === undefined || live.isMissing
+      ? NOTHING
+      : encodeSample(live.type.name, live.size, live.each());
+  };
+  const isKnown = args[0].equals(SAMPLE) || args[0].equals(MOMENT);
+  return {
+    ...common,
+    need: () => ({ kind: args[0].equals(SAMPLE) ? 'sample' : 'clock' }),
+    run: (live, key) =>
+      isKnown ? Buffer.concat([answer(live, key), ...facts]) : errorReply(`ERR this node does not know ${name}`),
+  };
+}
 
-  take(changes: Changes): boolean {
-    return this.#key.take(changes);
+function* whole(
+  live: LiveValue | undefined,
+  [, most, form]: readonly Buffer[],
+  nowMs: number,
+  facts: Buffer[],
+): Work<Buffer> {
+  const type = live?.type.name;
+  if (live === undefined || type === undefined || live.isMissing) return Buffer.concat(facts);
+  if (form === undefined && live.size > AS_OBJECTS_MAX) return errorReply(`ERR ${TOO_MANY.reason}`);
+  if (most !== undefined && isLonger(live.each(), Number(most))) return Buffer.concat(facts);
+  if (form !== undefined) {
+    const open = { collection: live.value, each: () => live.each() };
+    return yield* joined([...(yield* dumpOpen(type, open, form.toString('latin1'), nowMs)), ...facts]);
   }
+  const elements: Element[] = [];
+  const clock = new Map<ActorId, number>();
+  yield* eachOf(live.each(), (element) => {
+    elements.push(element);
+    clock.set(element.dot.actor, element.dot.counter);
+  });
+  return yield* joined([encodeCollection({ type, clock, elements }), ...facts]);
+}
 
-  lacks(gap: Gap | undefined): void {
-    this.#key.lacks(gap);
+function isLonger(elements: Iterable<Element>, bytesMax: number): boolean {
+  if (bytesMax === Number.POSITIVE_INFINITY) return false;
+  let bytes = 0;
+  for (const { name, value } of elements) {
+    bytes += ELEMENT_BYTES + name.length + value.length;
+    if (bytes > bytesMax) return true;
   }
-
-  packed(): PackedElements | undefined {
-    return this.#key.packed();
-  }
-
-  elements(): readonly Element[] {
-    return this.#key.elements();
-  }
-
-  each(): Iterable<Element> {
-    return this.#key.each();
-  }
-
-  copy(elements: readonly Element[]): void {
-    this.#key.copy(this.#types, elements);
-  }
-
-  copyLater(elements: Iterable<Element>): void {
-    this.#key.copyLater(this.#types, elements);
-  }
-
-  takeLater(): Iterable<Element> | undefined {
-    return this.#key.takeLater();
-  }
-
-  get type(): CollectionType | undefined {
-    return this.#key.type;
-  }
-
-  get collection(): unknown {
-    return this.#key.collection;
-  }
-
-  goOn(held: KeyHeld): void {
-    this.#key.goOn(held);
-  }
-
-  get expiryMs(): number {
-    return this.#key.expiryMs;
-  }
-
-  get isMissing(): boolean {
-    return this.#key.isMissing;
-  }
-
-  get isWorn(): boolean {
-    return this.#key.isWorn;
-  }
+  return false;
 }

@@ -1,10 +1,12 @@
 /** Hashes and sets: elements with names. */
+
+import type { ElementChanges, Gap } from '../../cluster/collections/data-type.js';
+import type { ElementLog } from '../../cluster/collections/element-log.js';
 import type { PackedElements } from '../../cluster/packed/packed-elements.js';
-import type { Gap } from '../../cluster/ports/commands.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { added } from '../../cluster/version/sums.js';
 import { ByName } from './by-name.js';
-import { type Changes, collectionType, type Open, type Writing } from './key-type.js';
+import { collectionType, type Open } from './key-type.js';
 
 const NOTHING = Buffer.alloc(0);
 
@@ -12,12 +14,11 @@ const NOTHING = Buffer.alloc(0);
 export class Keyed implements Open {
   /** Only for reading. */
   readonly byName: ByName;
-  readonly #writing: Writing;
-  #others: number;
+  readonly #writing: ElementLog;
+  /** How many elements are not loaded. */
+  #others = 0;
 
-  /** `others`: see `KeyHeld`. */
-  constructor(elements: readonly Element[], writing: Writing, others = 0) {
-    this.#others = others;
+  constructor(elements: readonly Element[], writing: ElementLog) {
     this.byName = new ByName(elements);
     this.#writing = writing;
   }
@@ -76,7 +77,7 @@ export class Keyed implements Open {
     return this.byName.pack();
   }
 
-  take(changes: Changes): void {
+  take(changes: ElementChanges): void {
     for (const [name, element] of changes) {
       if (element === undefined) this.byName.delete(name);
       else this.byName.put(element);

@@ -1,15 +1,17 @@
-import type { Gap } from '../../cluster/ports/commands.js';
+import type { ElementChanges, Gap } from '../../cluster/collections/data-type.js';
+import type { ElementLog } from '../../cluster/collections/element-log.js';
+import type { Work } from '../../cluster/collections/key-command.js';
 import type { Element } from '../../cluster/version/collection.js';
-import { type Changes, collectionType, type Open, type Writing } from './key-type.js';
+import { collectionType, type Open } from './key-type.js';
 import { firstPlace, outerPlace, placeBetween, placesWithin, placeWithin } from './places.js';
 import { WithGap } from './with-gap.js';
-import { ITEMS_A_STEP, type Work } from './work.js';
+import { ITEMS_A_STEP } from './work.js';
 
 export class List implements Open {
   readonly #elements: WithGap;
-  readonly #writing: Writing;
+  readonly #writing: ElementLog;
 
-  constructor(elements: readonly Element[], writing: Writing) {
+  constructor(elements: readonly Element[], writing: ElementLog) {
     this.#elements = new WithGap(elements);
     this.#writing = writing;
   }
@@ -106,7 +108,7 @@ export class List implements Open {
     })();
   }
 
-  take(changes: Changes): void {
+  take(changes: ElementChanges): void {
     this.#elements.take(changes);
   }
 

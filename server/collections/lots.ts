@@ -1,6 +1,8 @@
 /** Names that are drawn by chance. */
+
+import type { Work } from '../../cluster/collections/key-command.js';
 import type { ByName } from './by-name.js';
-import { eachOf, ITEMS_A_STEP, type Work } from './work.js';
+import { eachOf, ITEMS_A_STEP } from './work.js';
 
 interface Drawable {
   readonly byName: ByName;

@@ -1,4 +1,6 @@
 /** Which elements commands look at. Where these are few of a million, nobody has to read the rest. */
+import type { Need } from '../../cluster/collections/key-command.js';
+import { binaryText } from '../../cluster/short-bytes.js';
 import { ARRAY_CURSOR } from '../../cluster/version/collection.js';
 import { INDEX_MAX, nameOfIndex, parseIndex } from './array-names.js';
 
@@ -34,33 +36,33 @@ const BY_INDEX = new Map<string, (words: readonly Buffer[]) => readonly bigint[]
   ['arseek', () => []],
 ]);
 
-/** `args`: with the command's name and the key. Undefined: it may look at all elements. */
-export function namesLookedAt(args: readonly Buffer[]): readonly string[] | undefined {
-  const command = args[0]?.toString('latin1').toLowerCase() ?? '';
+const ANY: Need = { kind: 'any' };
+
+/** Which elements a command needs. `command` is its name in lower case, and `args` start with the name and the key. */
+export function elementsNeeded(command: string, args: readonly Buffer[]): Need {
   const indexes = BY_INDEX.get(command)?.(args.slice(2));
-  // The cursor must not be counted as an element.
-  if (indexes !== undefined) return [ARRAY_CURSOR, ...indexes.filter((index) => index <= INDEX_MAX).map(nameOfIndex)];
-  const isOfPairs = PAIRS.has(command);
-  if (!isOfPairs && !BY_NAME.has(command)) return undefined;
-  return args.slice(2).flatMap((word, at) => (isOfPairs && at % 2 === 1 ? [] : [word.toString('latin1')]));
+  if (indexes !== undefined) {
+    // The cursor must not be counted as an element.
+    const names = [ARRAY_CURSOR, ...indexes.filter((index) => index <= INDEX_MAX).map(nameOfIndex)];
+    return { kind: 'names', names, isLookup: false };
+  }
+  const step = PAIRS.has(command) ? 2 : 1;
+  if (step === 1 && !BY_NAME.has(command)) return ANY;
+  const names: string[] = [];
+  for (let at = 2; at < args.length; at += step) names.push(binaryText(args[at]));
+  return { kind: 'names', names, isLookup: LOOKS.has(command) };
 }
 
-/** Whether a command, by its name in lower case, looks at no other elements than it names. */
+/** Whether a command looks at no other elements than it names. */
 export function goesByNames(command: string): boolean {
   return BY_NAME.has(command) || PAIRS.has(command) || BY_INDEX.has(command);
-}
-
-/** Whether a command only reads the elements that it names, and does not count any. `args`: as above. */
-export function onlyLooks(args: readonly Buffer[]): boolean {
-  return LOOKS.has(args[0]?.toString('latin1').toLowerCase() ?? '');
 }
 
 const ADDS: ReadonlySet<string> = new Set(['sadd', 'lpush', 'rpush', 'arset', 'armset', ...PAIRS]);
 const NUMBER = /^[-+]?(?:[\d.]|inf)/i;
 
 /** Whether a command adds elements without looking at any: it merges with whatever other nodes hold. `args`: as above. */
-export function onlyAdds(args: readonly Buffer[]): boolean {
-  const command = args[0]?.toString('latin1').toLowerCase() ?? '';
+export function onlyAdds(command: string, args: readonly Buffer[]): boolean {
   const first = args[2]?.toString('latin1') ?? '';
   // With options they depend on what is there.
   if (command === 'zadd') return NUMBER.test(first);

@@ -1,12 +1,15 @@
 /** Sorted sets: members in the order of their scores, then of their bytes. */
+
+import type { ElementChanges, Gap } from '../../cluster/collections/data-type.js';
+import type { ElementLog } from '../../cluster/collections/element-log.js';
+import type { Work } from '../../cluster/collections/key-command.js';
 import { countFirst } from '../../cluster/count-first.js';
 import type { PackedElements } from '../../cluster/packed/packed-elements.js';
-import type { Gap } from '../../cluster/ports/commands.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { added, type Sums } from '../../cluster/version/sums.js';
 import { ByName } from './by-name.js';
-import { type Changes, collectionType, type Open, type Writing } from './key-type.js';
-import { ITEMS_A_STEP, type Work } from './work.js';
+import { collectionType, type Open } from './key-type.js';
+import { ITEMS_A_STEP } from './work.js';
 
 const SCORE_BYTES = 8;
 
@@ -19,14 +22,13 @@ export interface Member {
 export class SortedSet implements Open {
   /** Only for reading. Once the members are packed, it has their order too. */
   readonly byName: ByName;
-  readonly #writing: Writing;
-  #others: number;
+  readonly #writing: ElementLog;
+  /** How many elements are not loaded. */
+  #others = 0;
   /** The order of few members. Made when it is first needed. */
   #few: Member[] | undefined;
 
-  /** `others`: see `KeyHeld`. */
-  constructor(elements: readonly Element[], writing: Writing, others = 0) {
-    this.#others = others;
+  constructor(elements: readonly Element[], writing: ElementLog) {
     this.byName = new ByName(elements, scoreOf);
     this.#writing = writing;
   }
@@ -75,7 +77,7 @@ export class SortedSet implements Open {
     return this.byName.pack();
   }
 
-  take(changes: Changes): void {
+  take(changes: ElementChanges): void {
     for (const [name, element] of changes) {
       if (element !== undefined) this.#put(element);
       else this.#remove(name);

@@ -1,4 +1,5 @@
-import { ITEMS_A_STEP, type Work } from './work.js';
+import type { Work } from '../../cluster/collections/key-command.js';
+import { ITEMS_A_STEP } from './work.js';
 
 /** The items in an order. They are sorted in parts, which are then merged. `compare`: as for `sort`. */
 export function* sorted<T>(items: readonly T[], compare: (a: T, b: T) => number): Work<readonly T[]> {

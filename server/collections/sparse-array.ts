@@ -1,23 +1,25 @@
 /** Arrays: values at indexes of 64 bits, with holes between them, and a cursor (`array-names.ts`). */
+
+import type { ElementChanges, Gap } from '../../cluster/collections/data-type.js';
+import type { ElementLog } from '../../cluster/collections/element-log.js';
 import { ARRAY_CURSOR, type Element } from '../../cluster/version/collection.js';
 import { indexBytes, indexOfName, nameOfIndex } from './array-names.js';
 import { InOrder } from './in-order.js';
-import { type Changes, collectionType, type Open, type Writing } from './key-type.js';
+import { collectionType, type Open } from './key-type.js';
 
 export class SparseArray implements Open {
   /** By index, without the cursor. */
   readonly #elements: InOrder;
-  readonly #writing: Writing;
-  readonly #others: number;
+  readonly #writing: ElementLog;
+  /** How many elements are not loaded. */
+  #others = 0;
   #cursor: Element | undefined;
 
-  /** `others`: see `KeyHeld`. The cursor is never among them. */
-  constructor(elements: readonly Element[], writing: Writing, others = 0) {
+  constructor(elements: readonly Element[], writing: ElementLog) {
     const indexed = elements.filter(({ name }) => name !== ARRAY_CURSOR);
     this.#elements = new InOrder(indexed.sort((a, b) => (a.name < b.name ? -1 : 1)));
     this.#cursor = elements.find(({ name }) => name === ARRAY_CURSOR);
     this.#writing = writing;
-    this.#others = others;
   }
 
   /** How many indexes have a value. */
@@ -80,7 +82,12 @@ export class SparseArray implements Open {
     return found;
   }
 
-  take(changes: Changes): void {
+  /** The cursor is never among the elements that are not loaded. */
+  lacks(gap: Gap | undefined): void {
+    this.#others = gap?.count ?? 0;
+  }
+
+  take(changes: ElementChanges): void {
     if (changes.has(ARRAY_CURSOR)) this.#cursor = changes.get(ARRAY_CURSOR);
     this.#elements.take([...changes].filter(([name]) => name !== ARRAY_CURSOR));
   }

@@ -8,13 +8,15 @@
  *
  * So an entry that comes late, below the last id, is known as one that the group never had.
  */
-import { byName } from '../../cluster/coordinator/collections/element-runs.js';
+
+import type { ElementChanges } from '../../cluster/collections/data-type.js';
+import { byName } from '../../cluster/collections/element-runs.js';
+import type { Work } from '../../cluster/collections/key-command.js';
 import { inParts } from '../../cluster/in-parts.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { FieldReader, FieldWriter } from '../../cluster/wire/byte-fields.js';
 import { DeliveryOrder } from './delivery-order.js';
 import { NEW_CONSUMER } from './key-facts.js';
-import type { Changes } from './key-type.js';
 import { PassedEntries } from './passed-entries.js';
 import { type Consumer, decodePending, encodePending, type Pending } from './pending-entry.js';
 import { Ranked } from './ranked.js';
@@ -28,7 +30,7 @@ import {
   PART,
   type StreamParts,
 } from './stream-parts.js';
-import { ITEMS_A_STEP, type Work } from './work.js';
+import { ITEMS_A_STEP } from './work.js';
 
 const ID_BYTES = 16;
 const CONSUMER_BYTES = 16;
@@ -62,7 +64,7 @@ export class Group {
    * What it has had is told anew. Returns what is to be called then, with the entries that have changed and those between two ids: only these can
    * have become late, unless it has gone back.
    */
-  forgetNotes(): (changed: Changes, between: (start: string, end: string) => Iterable<Element>) => void {
+  forgetNotes(): (changed: ElementChanges, between: (start: string, end: string) => Iterable<Element>) => void {
     const [late, passed, lastId] = [this.#late, this.#passed, this.lastId];
     this.#notes.clear();
     this.#passed = new PassedEntries();

@@ -15,9 +15,10 @@
  *
  * Big-endian. What one node writes about itself no other one replaces by accident. So nothing is lost when two have written at once.
  */
+
+import type { ElementLog } from '../../cluster/collections/element-log.js';
 import { writeText } from '../../cluster/short-bytes.js';
 import { type Element, STREAM_ENTRY } from '../../cluster/version/collection.js';
-import type { Writing } from './key-type.js';
 import { encodeFields } from './stream-fields.js';
 
 export const PART = {
@@ -91,11 +92,11 @@ export class StreamParts {
   readonly notes = new Map<string, Element>();
   /** Consumers, and the entries that they have not acknowledged. */
   readonly #others = new Map<string, Element>();
-  readonly #writing: Writing;
+  readonly #writing: ElementLog;
   #actor = '';
   #writer = '';
 
-  constructor(writing: Writing) {
+  constructor(writing: ElementLog) {
     this.#writing = writing;
   }
 

@@ -1,7 +1,9 @@
 /** How many entries trimming removes, and what becomes of those for which groups still wait. */
+
+import type { Work } from '../../cluster/collections/key-command.js';
 import type { Stream } from './stream.js';
 import { entryId } from './stream-parts.js';
-import { eachOf, ITEMS_A_STEP, type Work } from './work.js';
+import { eachOf, ITEMS_A_STEP } from './work.js';
 
 /** A rough trimming removes whole hundreds, counted from the first entry: as Redis does if entries are small. */
 const ENTRIES_AT_ONCE = 100;

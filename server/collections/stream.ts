@@ -1,19 +1,22 @@
 /** Streams: entries in the order of their ids, and groups of consumers that read them. */
-import { type Gap, NotRead } from '../../cluster/ports/commands.js';
+import type { ElementChanges, Gap } from '../../cluster/collections/data-type.js';
+import { NotRead } from '../../cluster/collections/data-type.js';
+import type { ElementLog } from '../../cluster/collections/element-log.js';
+import type { Work } from '../../cluster/collections/key-command.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { QUIET, TRIMMED } from './key-facts.js';
-import { type Changes, collectionType, type Open, type Writing } from './key-type.js';
+import { collectionType, type Open } from './key-type.js';
 import { type Insertion, Producers } from './producers.js';
 import { StreamCounts } from './stream-counts.js';
 import { Group } from './stream-group.js';
 import { HIGHEST_ID, LOWEST_ID } from './stream-id.js';
 import { entryId, entryValue, entryWriter, PART, StreamParts, splitGroupPart } from './stream-parts.js';
 import { WithGap } from './with-gap.js';
-import { eachOf, type Work } from './work.js';
+import { eachOf } from './work.js';
 
 export class Stream implements Open {
   readonly #entries: WithGap;
-  readonly #writing: Writing;
+  readonly #writing: ElementLog;
   readonly #parts: StreamParts;
   #counts: StreamCounts;
   /** Made when it is first needed: few streams have any. */
@@ -21,7 +24,7 @@ export class Stream implements Open {
   /** Also those of which only consumers are left, because another node has destroyed them meanwhile. */
   readonly #groups = new Map<string, Group>();
 
-  constructor(elements: readonly Element[], writing: Writing) {
+  constructor(elements: readonly Element[], writing: ElementLog) {
     this.#writing = writing;
     this.#parts = new StreamParts(writing);
     this.#counts = new StreamCounts(this.#parts);
@@ -275,7 +278,7 @@ export class Stream implements Open {
     this.take(new Map(elements.map(({ name, value }) => [name, this.#writing.element(name, value)])));
   }
 
-  take(changes: Changes): void {
+  take(changes: ElementChanges): void {
     const entries = new Map<string, Element | undefined>();
     for (const [name, element] of changes) {
       if (name.startsWith(PART.entry)) entries.set(name, element);

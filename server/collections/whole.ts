@@ -1,18 +1,22 @@
 /** Collections that are written as a whole, in place of what a key holds: `RESTORE`, `RENAME`, `COPY`, `MOVE`. */
-import { type Collection, collectionClock, decodeCollection, type Element } from '../../cluster/version/collection.js';
+
+import type { DataType } from '../../cluster/collections/data-type.js';
+import { clockAfter } from '../../cluster/collections/data-type.js';
+import type { ElementLog } from '../../cluster/collections/element-log.js';
+import { type Collection, decodeCollection, type Element } from '../../cluster/version/collection.js';
 import { timedCollection } from '../../cluster/version/collection-expiry.js';
 import { COLLECTION } from '../../cluster/version/kinds.js';
-import type { KeyFunction, KeyType, Writing } from './key-type.js';
+import type { KeyFunction } from './key-type.js';
 import { List } from './list.js';
 
 /** A key of any type, for a collection that takes its place. */
 class Replaceable {
-  readonly #writing: Writing;
+  readonly #writing: ElementLog;
   written: (Pick<Collection, 'type' | 'elements'> & { readonly expiryMs: number }) | undefined;
 
   constructor(
     readonly isMissing: boolean,
-    writing: Writing,
+    writing: ElementLog,
   ) {
     this.#writing = writing;
   }
@@ -39,16 +43,14 @@ class Replaceable {
   }
 }
 
-const ANY_TYPE: KeyType<Replaceable> = {
+const ANY_TYPE: DataType<Replaceable> = {
   open: ({ newest }, writing) => new Replaceable(newest === undefined, writing),
   replaces: true,
-  elements: ({ written }) => written?.elements ?? [],
   isMissing: ({ isMissing, written }) => isMissing && written === undefined,
-  close({ written }, { newest, seen }, { dot }) {
+  close({ written }, held, dot) {
     if (written === undefined) throw new Error('nothing was written');
     const { expiryMs, ...collection } = written;
-    const before = newest?.kind === COLLECTION ? collectionClock(newest.value) : seen;
-    const clock = new Map(before).set(dot.actor, dot.counter);
+    const clock = clockAfter(held, dot);
     return { tombstone: false, kind: COLLECTION, ...timedCollection({ ...collection, clock }, expiryMs) };
   },
 };

@@ -2,7 +2,8 @@
  * The elements of a list or a stream, as `in-order.ts` has them, of which those in the middle may not be here. Ranks count these too. Whoever
  * needs one, or a rank that depends on them, gets `NotRead`: so no command has to know of the gap.
  */
-import { type Gap, NotRead } from '../../cluster/ports/commands.js';
+import type { Gap } from '../../cluster/collections/data-type.js';
+import { NotRead } from '../../cluster/collections/data-type.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { InOrder } from './in-order.js';
 

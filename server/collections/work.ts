@@ -1,5 +1,4 @@
-/** What computes for long. It yields now and then, so that others can have their turn. */
-export type Work<T> = Generator<undefined, T, undefined>;
+import type { Work } from '../../cluster/collections/key-command.js';
 
 /** How many items it looks at before it yields. */
 export const ITEMS_A_STEP = 2_000;
@@ -35,12 +34,4 @@ export function* joined(pieces: readonly Buffer[]): Work<Buffer> {
     yield;
   }
   return all;
-}
-
-/** Where nobody can wait. */
-export function workNow<T>(work: Work<T>): T {
-  for (;;) {
-    const { done, value } = work.next();
-    if (done === true) return value;
-  }
 }

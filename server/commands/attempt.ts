@@ -1,5 +1,5 @@
 /** Commands that take something from their keys, if there is anything. */
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { ReplySlot } from '../net/reply-line.js';

@@ -1,6 +1,6 @@
 /** Commands that wait until there is something in their keys, such as `BLPOP`. */
 
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { Timer } from '../../cluster/ports/timers.js';
 import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
 import type { CollectionType } from '../../cluster/version/collection.js';

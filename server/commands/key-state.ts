@@ -1,6 +1,5 @@
 /** Whether a key has changed since it was read. */
-import type { CommandDone } from '../../cluster/coordinator/changes/command.js';
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { CommandDone, Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { decodeObject, encodeClock, type ObjectBytes } from '../../cluster/version/codec.js';
@@ -65,8 +64,8 @@ export function hasNewElements(
   const [newest] = decodeObject(object).siblings;
   if (newest?.kind !== LARGE && newest?.kind !== COLLECTION) return false;
   // What operations of other clients have changed in the same transaction has no rows yet.
-  const open = within.isOpen(address) ? within.openKey(address, false, []) : undefined;
-  if (open !== undefined && open.changes()?.size !== 0) return true;
+  const open = within.isOpen(address) ? within.openKey(address, []) : undefined;
+  if (open !== undefined && open.live.log.length > 0) return true;
   const clock = newest.kind === LARGE ? within.elementsSeen(address) : decodeCollection(newest.value).clock;
   return [...clock.values()].some((counter) => counter > moment);
 }

@@ -1,5 +1,6 @@
 /** Replies that take long to write. They are written aside, in steps, and then moved to their place at once. */
-import { type Work, workNow } from '../collections/work.js';
+import type { Work } from '../../cluster/collections/key-command.js';
+import { workNow } from '../../cluster/collections/key-command.js';
 import type { ReplySlot } from '../net/reply-line.js';
 import { ReplyBuffer } from '../resp/reply-buffer.js';
 import { BufferPool } from '../resp/reply-memory.js';

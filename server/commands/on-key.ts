@@ -1,29 +1,29 @@
 /** Rows of commands that are functions of one key: see `../collections/key-function.ts`. */
 
-import type { CommandDone } from '../../cluster/coordinator/changes/command.js';
-import { WRONG_TYPE } from '../../cluster/coordinator/changes/held.js';
-import type { Keys, LongRead } from '../../cluster/coordinator/keys.js';
+import type { DataType } from '../../cluster/collections/data-type.js';
+import { ElementLog, NO_DOTS } from '../../cluster/collections/element-log.js';
+import { workNow } from '../../cluster/collections/key-command.js';
+import { keyHeld } from '../../cluster/collections/key-held.js';
+import { OneRow } from '../../cluster/collections/one-row.js';
+import type { CommandDone, Keys, LongRead } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
-import type { KeyHeld } from '../../cluster/ports/commands.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { binaryText, bytesOfText } from '../../cluster/short-bytes.js';
-import { type ObjectBytes, siblingsIn } from '../../cluster/version/codec.js';
+import { WRONG_TYPE } from '../../cluster/updates/held.js';
+import { type ObjectBytes } from '../../cluster/version/codec.js';
 import type { CollectionType } from '../../cluster/version/collection.js';
-import { foldSiblings } from '../../cluster/version/folded.js';
 import { LARGE } from '../../cluster/version/kinds.js';
-import { isLive } from '../../cluster/version/object.js';
 import type { ArgumentRow } from '../catalogue/described-command.js';
 import { redisCommand } from '../catalogue/redis-commands.js';
-import { KeyRequest } from '../collections/key-function.js';
-import { type KeyFunction, type KeyType, Writing } from '../collections/key-type.js';
-import { OnceOpen } from '../collections/once-open.js';
+import type { NamedFunction } from '../collections/key-function.js';
+import { encodeRequest, KeyRequest, namedFunction } from '../collections/key-function.js';
+import { type KeyFunction } from '../collections/key-type.js';
 import type { ReplySlot } from '../net/reply-line.js';
 import type { RespVersion } from '../resp/reply-buffer.js';
 import type { Server } from '../server.js';
 import { refusesKey, refusesValues } from './arguments/key-argument.js';
 import { type Call, type CommandRow, type Handler, refuse } from './command.js';
 import { refusesFailure } from './errors.js';
-import { keepsSiblings } from './shown-sibling.js';
 import { getStep, type Steps } from './steps.js';
 
 const ERROR = 45; // -
@@ -39,12 +39,12 @@ interface KeyRow<T> extends Omit<CommandRow, 'run'> {
 }
 
 /** A command whose first argument is the key. Whether it writes follows from its flags. */
-export function onKey<T>(type: KeyType<T>, { run, check, scanIn, ...row }: KeyRow<T>): CommandRow {
+export function onKey<T>(type: DataType<T>, { run, check, scanIn, ...row }: KeyRow<T>): CommandRow {
   const known = redisCommand(row.name);
   const flags = row.flags ?? known?.flags ?? [];
-  const onKey: KeyFunction<T> = { type, run, scanIn };
+  const onKey = namedFunction(row.name, { type, run, scanIn });
   const isRandom = known?.tips?.includes('nondeterministic_output') === true;
-  const handler = flags.includes('write') ? change : look(onKey, !isRandom);
+  const handler = flags.includes('write') ? change(onKey) : look(onKey, !isRandom);
   const takesMany = known?.arguments?.some(isOrHasMultiple) === true;
   return {
     ...(takesMany && { takesMany }),
@@ -67,74 +67,63 @@ function checked(check: (args: Call['args']) => string | undefined, handler: Han
   };
 }
 
-/** Runs the function at the node that coordinates the key. */
-const change: Handler = (call) => {
-  const { server, slot, connection, args } = call;
-  if (refusesKey(call, args[1]) || refusesValues(call, 2, 1)) return;
-  runAtCoordinator(server, slot, connection.session, connection.addressOf(args[1]), args);
-};
+/** Runs the function as a job at the key's leader. */
+function change(called: NamedFunction): Handler {
+  return (call) => {
+    const { server, slot, connection, args } = call;
+    if (refusesKey(call, args[1]) || refusesValues(call, 2, 1)) return;
+    runAtLeader(
+      server,
+      slot,
+      connection.session,
+      connection.addressOf(args[1]),
+      new KeyRequest(called, args, slot.out.resp),
+    );
+  };
+}
 
 /** `read`: as for `Keys.command`. */
-function runAtCoordinator(
+function runAtLeader(
   server: Server,
   slot: ReplySlot,
   keys: Keys,
   address: Address,
-  args: Call['args'],
+  request: KeyRequest,
   read?: LongRead,
 ): void {
-  const done: CommandDone = (failure, answer) => {
-    if (refusesFailure(server, slot, failure) || answer === undefined) return;
-    if (answer[0] === ERROR) return refuse(server, slot, answer.toString('latin1', 1, answer.length - 2), 'latin1');
-    slot.out.raw(answer);
-    slot.complete();
-  };
-  keys.command(address, new KeyRequest(args, slot.out.resp), done, read);
+  keys.command(address, request, (failure, answer) => reply(server, slot, failure, answer), read);
 }
 
-/** `isShared`: as for `LongRead`. */
-function look(run: KeyFunction, isShared: boolean): Handler {
+function reply(server: Server, slot: ReplySlot, failure: Failure | undefined, answer: Buffer | undefined): void {
+  if (refusesFailure(server, slot, failure) || answer === undefined) return;
+  if (answer[0] === ERROR) return refuse(server, slot, answer.toString('latin1', 1, answer.length - 2), 'latin1');
+  slot.out.raw(answer);
+  slot.complete();
+}
+
+/** A read of a one-row key needs no leader: it runs here, on the result of a quorum get. `isShared`: as for `LongRead`. */
+function look(called: NamedFunction, isShared: boolean): Handler {
   return (call) => {
     const { server, slot, connection, args } = call;
     if (refusesKey(call, args[1])) return;
     const address = connection.addressOf(args[1]);
     const { session } = connection;
-    // Its elements are open there.
+    const request = new KeyRequest(called, args, slot.out.resp);
     if (session.isOpen(address)) {
       server.statistics.countLookup(true);
-      runAtCoordinator(server, slot, session, address, args, { isNext: false, isShared });
+      runAtLeader(server, slot, session, address, request, { isNext: false, isShared });
       return;
     }
     session.get(address, undefined, (_state, failure, object) => {
       if (refusesFailure(server, slot, failure)) return;
-      const held = heldIn(server, address, object);
+      const held = keyHeld(server.node, address, object ?? null, server.clock.nowMs());
       server.statistics.countLookup(held.newest !== undefined);
       if (held.newest?.kind === LARGE)
-        runAtCoordinator(server, slot, session, address, args, { isNext: true, isShared });
-      else answerFrom(server, slot, held, args, run);
+        return runAtLeader(server, slot, session, address, request, { isNext: true, isShared });
+      const context = { ...NO_DOTS, nowMs: held.nowMs, place: 0, isManyRows: false };
+      const answer = request.run(OneRow.open(called.type, held, NO_DOTS), context);
+      reply(server, slot, undefined, Buffer.isBuffer(answer) ? answer : workNow(answer));
     });
-  };
-}
-
-function answerFrom(server: Server, slot: ReplySlot, held: KeyHeld, args: Call['args'], run: KeyFunction): void {
-  const error = new OnceOpen(held).run(run, args, slot.out);
-  if (error !== undefined) refuse(server, slot, error, 'latin1');
-  else slot.complete();
-}
-
-/** What a function of a key finds in an object that was read. It can't write. */
-function heldIn(server: Server, address: Address, object: ObjectBytes | undefined): KeyHeld {
-  const nowMs = server.clock.nowMs();
-  const values = object === undefined ? [] : foldSiblings(siblingsIn(object), nowMs);
-  const shown = keepsSiblings(server, address) ? values : values.slice(0, 1);
-  const newest = shown.find((value) => isLive(value, nowMs));
-  return {
-    newest,
-    beside: values.filter((value) => value !== newest && isLive(value, nowMs)),
-    seen: new Map(),
-    flushedUpTo: server.node.databases.flushedUpTo(address.db),
-    nowMs,
-    dot: readsOnly,
   };
 }
 
@@ -148,19 +137,18 @@ export function opened<T>(
   server: Server,
   address: Address,
   object: ObjectBytes | undefined,
-  type: Pick<KeyType<T>, 'open'>,
+  type: Pick<DataType<T>, 'open'>,
 ): T | undefined {
-  const held = heldIn(server, address, object);
-  return type.open(held, new Writing(held.dot));
+  return type.open(keyHeld(server.node, address, object ?? null, server.clock.nowMs()), new ElementLog(NO_DOTS));
 }
 
 /** How commands on several keys see what a key holds. */
-export interface Readable<T> extends Pick<KeyType<T>, 'open'> {
+export interface Readable<T> extends Pick<DataType<T>, 'open'> {
   /** Of a collection that is open already. Undefined: it is of another type. */
   see(collection: unknown, type: CollectionType): T | undefined;
 }
 
-export function readable<T>({ name, open }: KeyType<T>): Readable<T> {
+export function readable<T>({ name, open }: DataType<T>): Readable<T> {
   return { open, see: (collection, type) => (type === name ? (collection as T) : undefined) };
 }
 
@@ -175,10 +163,8 @@ export function* openStep<T>(
   type: Readable<T>,
   names?: readonly string[],
 ): Steps<T | Failure | ErrorText> {
-  const open = keys.openKey(address, false, names);
-  if (open?.type !== undefined && !open.isMissing) {
-    return type.see(open.collection, open.type) ?? { error: WRONG_TYPE };
-  }
+  const live = keys.openKey(address, names)?.live;
+  if (live?.type.name !== undefined) return type.see(live.value, live.type.name) ?? { error: WRONG_TYPE };
   const { failure, object } = yield* getStep(keys, address);
   if (failure !== undefined) return failure;
   return opened(server, address, object, type) ?? { error: WRONG_TYPE };
@@ -244,7 +230,7 @@ export function runFunction(
     else if (reply[0] === ERROR) answered({ error: reply.toString('latin1', 1, reply.length - 2) });
     else answered(Buffer.from(reply));
   };
-  keys.command(address, new KeyRequest(args, resp), done, read);
+  keys.command(address, encodeRequest(args, resp), done, read);
 }
 
 /** The number that a command such as `llen` answers. So nobody has to see a whole collection. */
@@ -254,7 +240,3 @@ export function* countStep(keys: Keys, address: Address, words: readonly (Buffer
 }
 
 type Counted = { readonly count: number } | Failure | ErrorText;
-
-function readsOnly(): never {
-  throw new Error('a command that only reads has written');
-}

@@ -1,5 +1,5 @@
 /** Commands that remove elements from the first of several keys that has some, at once or when there are any. */
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { CollectionType } from '../../cluster/version/collection.js';
 import type { ReplyBuffer } from '../resp/reply-buffer.js';
 import { refusesKeys } from './arguments/key-argument.js';

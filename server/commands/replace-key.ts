@@ -1,5 +1,5 @@
 /** For commands that store their result as a collection. */
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { Element } from '../../cluster/version/collection.js';
@@ -42,7 +42,7 @@ export function* replaceStep<T>(
   if (failure !== undefined) return failure;
   for (let at = 0; at < items.length; at += ITEMS_A_REQUEST) {
     // In a transaction all but the first ones go straight to their rows.
-    const begun = at === 0 ? undefined : keys.openKey(address, true);
+    const begun = at === 0 ? undefined : keys.openKey(address);
     if (begun !== undefined) {
       begun.copyLater(elementsFrom(at, items, adding));
       return undefined;

@@ -1,5 +1,5 @@
-import { WRONG_TYPE } from '../../cluster/coordinator/changes/held.js';
 import type { Address } from '../../cluster/ring/address.js';
+import { WRONG_TYPE } from '../../cluster/updates/held.js';
 import { type ObjectBytes, siblingExpiryMs, siblingKind } from '../../cluster/version/codec.js';
 import { type CollectionType, collectionTypeOf } from '../../cluster/version/collection.js';
 import { keyExpiryOf } from '../../cluster/version/collection-expiry.js';

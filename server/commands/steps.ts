@@ -2,18 +2,19 @@
  * Commands that ask for keys several times, one after the other. They are generators: each `yield` asks for something,
  * and gives its answer. In a transaction or a script all answers come at once, and so does the reply.
  */
-import type { Change } from '../../cluster/coordinator/changes/change.js';
-import type { ClientPut, Keys } from '../../cluster/coordinator/keys.js';
-import type { WantedKey } from '../../cluster/coordinator/transaction/taken.js';
+
+import type { Work } from '../../cluster/collections/key-command.js';
+import type { WantedKey } from '../../cluster/executor/job.js';
+import type { ClientPut, Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Clock } from '../../cluster/ports/clock.js';
 import { ofPart } from '../../cluster/quorum/outcome.js';
 import type { Address } from '../../cluster/ring/address.js';
+import type { Change } from '../../cluster/updates/change.js';
 import type { ObjectBytes } from '../../cluster/version/codec.js';
 import type { Written } from '../../cluster/version/encoded.js';
 import type { VersionVector } from '../../cluster/version/object.js';
 import { KEYS_A_BATCH } from '../admission/limits.js';
-import type { Work } from '../collections/work.js';
 import { type Call, refuse } from './command.js';
 import { refusesFailure } from './errors.js';
 import { getWhole } from './whole-key.js';

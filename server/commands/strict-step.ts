@@ -2,8 +2,9 @@
  * Some commands ask several times: for each of their keys, or for each page of a long one. On strict keys they run as one transaction, as if they
  * stood in `MULTI` alone. Other commands that write are one step anyway.
  */
-import { TRANSACTION_KEYS_MAX } from '../../cluster/coordinator/limits.js';
-import type { WantedKey } from '../../cluster/coordinator/transaction/taken.js';
+
+import type { WantedKey } from '../../cluster/executor/job.js';
+import { TRANSACTION_KEYS_MAX } from '../../cluster/executor/limits.js';
 import type { Command } from '../catalogue/command-table.js';
 import { answersAtOnce, keyPositions } from '../catalogue/described-command.js';
 import { ReplySlot } from '../net/reply-line.js';

@@ -1,5 +1,6 @@
 import type { DescribedCommand } from '../catalogue/described-command.js';
-import type { KeyFunction } from '../collections/key-type.js';
+import type { NamedFunction } from '../collections/key-function.js';
+import { namedFunction } from '../collections/key-function.js';
 import { replicaCommands } from '../leave/replica-commands.js';
 import { absentFeatures } from './absent-features.js';
 import { aclCommands } from './acl/acl.js';
@@ -156,9 +157,11 @@ const ROWS: readonly CommandRow[] = [
 export const commandRows: readonly DescribedCommand<Handler>[] = ROWS.map((row) => described(row));
 
 /** The functions of keys, by the names of their commands. */
-export const keyFunctions: ReadonlyMap<string, KeyFunction> = new Map([
-  ...ROWS.flatMap(({ name, onKey }): [string, KeyFunction][] => (onKey === undefined ? [] : [[name, onKey]])),
-  [CLAIM, claimOfGroup],
+export const keyFunctions: ReadonlyMap<string, NamedFunction> = new Map([
+  ...ROWS.flatMap(({ name, onKey }): [string, NamedFunction][] =>
+    onKey === undefined ? [] : [[name, namedFunction(name, onKey)]],
+  ),
+  [CLAIM, namedFunction(CLAIM, claimOfGroup)],
 ]);
 
 /** All commands as a Markdown table: name, group, how many arguments, since which version of Redis, what they do. */

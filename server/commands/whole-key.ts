@@ -1,6 +1,5 @@
-import type { CommandDone } from '../../cluster/coordinator/changes/command.js';
-import { TOO_MANY } from '../../cluster/coordinator/collections/opening.js';
-import type { Keys, LongRead } from '../../cluster/coordinator/keys.js';
+import { TOO_MANY } from '../../cluster/collections/row-loader.js';
+import type { CommandDone, Keys, LongRead } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../../cluster/version/codec.js';

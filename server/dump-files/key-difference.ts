@@ -1,6 +1,7 @@
 /** Compares a key of a file with what a cluster stores under the same name. Pure. */
+
+import { workNow } from '../../cluster/collections/key-command.js';
 import type { Element } from '../../cluster/version/collection.js';
-import { workNow } from '../collections/work.js';
 import { streamPayload } from '../rdb/collection-payload.js';
 import type { FileKey, Sibling } from '../rdb/file-parser.js';
 import { sealed } from '../rdb/payload.js';

@@ -2,7 +2,7 @@
  * `notify-keyspace-events`: messages about what happens to keys, in the channels of Redis. Each event is told of once: by the node whose
  * client has caused it, of an expired key by one of its replicas, and of an evicted one by the node that evicts it.
  */
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Clock } from '../../cluster/ports/clock.js';
 import type { Timers } from '../../cluster/ports/timers.js';

@@ -1,21 +1,23 @@
 /** The keys of a command, and what it does to them. It is told what it would be told without this. */
 
-import type { Change } from '../../cluster/coordinator/changes/change.js';
-import { type CommandDone, requestBytes } from '../../cluster/coordinator/changes/command.js';
+import type { CommandRequest } from '../../cluster/collections/key-command.js';
+import { requestBytes } from '../../cluster/collections/key-command.js';
+import type { WantedKey } from '../../cluster/executor/job.js';
 import type {
   ClientPut,
+  CommandDone,
   Keys,
   LongRead,
   ModifyDone,
+  OpenKey,
   PutsDone,
   RunWithin,
   WriteDone,
-} from '../../cluster/coordinator/keys.js';
-import type { WantedKey } from '../../cluster/coordinator/transaction/taken.js';
+} from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
-import type { CommandRequest, OpenKey } from '../../cluster/ports/commands.js';
 import type { ReadDone } from '../../cluster/quorum/get.js';
 import type { Address } from '../../cluster/ring/address.js';
+import type { Change } from '../../cluster/updates/change.js';
 import type { ObjectBytes } from '../../cluster/version/codec.js';
 import type { Written } from '../../cluster/version/encoded.js';
 import type { VersionVector } from '../../cluster/version/object.js';
@@ -160,9 +162,8 @@ export class WatchedKeys implements Keys {
     return !this.#witness.looksForMissing && this.#keys.isOpen(address);
   }
 
-  /** What is done to it belongs to a command that tells more of it. */
-  openKey(address: Address, isToChange: boolean, names?: readonly string[]): OpenKey | undefined {
-    return isToChange || !this.#witness.looksForMissing ? this.#keys.openKey(address, isToChange, names) : undefined;
+  openKey(address: Address, names?: readonly string[]): OpenKey | undefined {
+    return this.#keys.openKey(address, names);
   }
 
   command(address: Address, request: CommandRequest, done: CommandDone, read?: LongRead): void {

@@ -1,6 +1,6 @@
 /** The size of a large collection, from its rows at this node. They pass by a page at a time: the collection is not opened. */
 import type { Summary } from '../../cluster/census/tally.js';
-import { elementsIn } from '../../cluster/coordinator/collections/element-rows.js';
+import { elementsIn } from '../../cluster/collections/element-rows.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { objectLength } from '../../cluster/version/encoded.js';

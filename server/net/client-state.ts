@@ -1,6 +1,6 @@
-import type { Session } from '../../cluster/coordinator/asking/session.js';
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
+import type { Session } from '../../cluster/routing/session.js';
 import type { Login } from '../acl/login.js';
 import { VALUE_BYTES_GUESSED } from '../admission/limits.js';
 import type { ReplyBuffer, RespVersion } from '../resp/reply-buffer.js';

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
-import type { Session } from '../../cluster/coordinator/asking/session.js';
+import type { Session } from '../../cluster/routing/session.js';
 import type { Login } from '../acl/login.js';
 import type { ReplyBuffer } from '../resp/reply-buffer.js';
 import { clientLine } from './client-line.js';

@@ -1,5 +1,4 @@
 import type net from 'node:net';
-import { PassThrough } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type { Clock } from '../../cluster/ports/clock.js';
 import type { Log } from '../../cluster/ports/log.js';
@@ -97,12 +96,6 @@ export class ClientListener {
     const connection = new ClientConnection(this.clients.nextId(), socket, this.context);
     this.clients.add(connection);
     return connection;
-  }
-
-  /** A connection through which nothing comes, and which counts as no client. For commands that run for a client of another node. */
-  standIn(): ClientConnection {
-    const nowhere = { remoteAddress: undefined, remotePort: undefined, localAddress: undefined, localPort: undefined };
-    return new ClientConnection(0, Object.assign(new PassThrough(), nowhere), this.context);
   }
 
   /** As in Redis, a client beyond the limit does not even get a TLS handshake. */

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { OPEN_ELEMENT_BYTES } from '../../cluster/coordinator/collections/limits.js';
+import { OPEN_ELEMENT_BYTES } from '../../cluster/collections/limits.js';
 import { parseSeed } from '../../cluster/membership/peer-text.js';
 import { type MembershipPlan, planOf } from '../../cluster/membership/plan.js';
 import {

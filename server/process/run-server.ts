@@ -6,9 +6,8 @@ import { nodeClock } from '../../cluster/ports/node-clock.js';
 import { nodeRandom } from '../../cluster/ports/node-random.js';
 import { AccessControl } from '../acl/access-control.js';
 import { CommandTable } from '../catalogue/command-table.js';
-import { openKeysWith } from '../collections/key-function.js';
+import { commandSetOf } from '../collections/key-function.js';
 import { answerStatus } from '../commands/dynamo/dynamo-status.js';
-import { receiveScripts } from '../commands/scripting/sent-scripts.js';
 import { commandRows, keyFunctions } from '../commands/table.js';
 import { cacheBytes } from '../config/cache-bytes.js';
 import type { Config } from '../config/config.js';
@@ -55,7 +54,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   const settings = withFewerClients(new Settings(config), files, log);
   const security = new TransportSecurity({ clock: nodeClock, timers, log }, settings);
   const [folderStore, latency] = await Promise.all([opening.store, LatencyBook.open(timers)]);
-  const options = { ...nodeOptionsOf(config), openWith: openKeysWith(keyFunctions) };
+  const options = { ...nodeOptionsOf(config), commands: commandSetOf(keyFunctions) };
   const isDebugged = config.enableDebugCommand !== 'no';
   let opened: ClusterNode | undefined;
   const faults = isDebugged ? new FaultInjection(timers, () => opened?.membership.nodes() ?? []) : undefined;
@@ -102,7 +101,6 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   });
   answerStatus(server);
   const listener = new ClientListener(world, clients, limits, new Dispatcher(server, commands));
-  receiveScripts(server, () => listener.standIn());
   // Nobody is to log in here who was deleted while this node was away.
   await node.usersHeard();
   // Clients come last: who gets a PONG finds the console and the metrics too.
@@ -121,7 +119,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
     follower.stop();
     givingBack.stop();
     await page?.close();
-    await Promise.all([listener.close(CLIENT_GRACE_MS), node.guests.close()]);
+    await listener.close(CLIENT_GRACE_MS);
     security.close();
     server.close();
     await node.close();

@@ -1,7 +1,9 @@
 /** What `DUMP` answers for a collection, made element by element. */
+
+import type { Work } from '../../cluster/collections/key-command.js';
 import { ARRAY_CURSOR, type CollectionType, type Element } from '../../cluster/version/collection.js';
 import type { Stream } from '../collections/stream.js';
-import { ITEMS_A_STEP, type Work } from '../collections/work.js';
+import { ITEMS_A_STEP } from '../collections/work.js';
 import { ARRAY_FORM, arrayHeader, writeArrayElement } from './array-value.js';
 import { sealing } from './payload.js';
 import { PayloadWriter } from './payload-writer.js';

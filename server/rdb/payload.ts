@@ -5,7 +5,8 @@
  *   … | RDB version u16 | CRC-64 of all before it, u64          little-endian
  * ```
  */
-import { type Work, workNow } from '../collections/work.js';
+import type { Work } from '../../cluster/collections/key-command.js';
+import { workNow } from '../../cluster/collections/key-command.js';
 import { crc64 } from './crc64.js';
 
 /** That of Redis 7.0, which all later ones read. */

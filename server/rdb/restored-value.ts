@@ -1,7 +1,8 @@
 /** What `RESTORE` writes. A payload is read twice, to check it and to give its elements. So a long one is never in memory as objects. */
+
+import type { Work } from '../../cluster/collections/key-command.js';
 import type { CollectionType, Element } from '../../cluster/version/collection.js';
 import { newElement } from '../collections/new-element.js';
-import type { Work } from '../collections/work.js';
 import { NameSet } from './name-set.js';
 import { unsealing } from './payload.js';
 import { RdbReader } from './rdb-reader.js';

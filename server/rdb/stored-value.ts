@@ -1,7 +1,8 @@
 /** Values as they are stored here, and as Redis writes them. */
+
+import { workNow } from '../../cluster/collections/key-command.js';
 import { decodeCollection, type Element } from '../../cluster/version/collection.js';
 import type { VersionedKey } from '../collections/dumped-key.js';
-import { workNow } from '../collections/work.js';
 import { streamOf } from './stream-value.js';
 import { dumped, dumpedElements } from './value-payload.js';
 import { versionedPayload } from './versioned-payload.js';

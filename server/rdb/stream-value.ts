@@ -13,16 +13,18 @@
  *
  * All numbers without a width are lengths, and so are the two parts of an id that has no width.
  */
+
 import { randomBytes } from 'node:crypto';
+import { ElementLog } from '../../cluster/collections/element-log.js';
+import type { Work } from '../../cluster/collections/key-command.js';
 import { readActor } from '../../cluster/version/actor.js';
 import type { Element } from '../../cluster/version/collection.js';
-import { Writing } from '../collections/key-type.js';
 import type { Pending } from '../collections/pending-entry.js';
 import type { Insertion } from '../collections/producers.js';
 import { Stream } from '../collections/stream.js';
 import type { Group } from '../collections/stream-group.js';
 import { idOf, partsOf } from '../collections/stream-id.js';
-import { ITEMS_A_STEP, type Work } from '../collections/work.js';
+import { ITEMS_A_STEP } from '../collections/work.js';
 import { MalformedData, type RdbReader } from './rdb-reader.js';
 import { nodeEntries } from './stream-nodes.js';
 import { isOfValkey, SHARED_TYPES_MAX, type ValueForm } from './value-form.js';
@@ -40,7 +42,7 @@ export const NODES_A_STEP: number = 2;
 
 /** A stream of these elements, which belongs to no key. */
 export function streamOf(elements: Iterable<Pick<Element, 'name' | 'value'>>): Stream {
-  const writing = newWriting();
+  const writing = newLog();
   const { dot } = writing;
   return new Stream(
     Array.from(elements, ({ name, value }) => ({ name, value, dot, expiryMs: 0 })),
@@ -55,8 +57,7 @@ export function streamVersion(form: ValueForm): number {
 
 /** Throws `MalformedData`. */
 export function* readingStream(reader: RdbReader, version: number): Work<Stream> {
-  const writing = newWriting();
-  const { dot } = writing;
+  const writing = newLog();
   const stream = new Stream([], writing);
   for (let left = reader.length(); left > 0; left--) {
     const first = reader.string().toString('latin1');
@@ -66,7 +67,7 @@ export function* readingStream(reader: RdbReader, version: number): Work<Stream>
     }
     if (left % NODES_A_STEP !== 0) continue;
     // Nothing is undone here, so it need not remember what was written.
-    writing.renew(() => dot);
+    writing.clear();
     yield;
   }
   if (reader.length() !== stream.length) throw new MalformedData('a stream has another length');
@@ -169,9 +170,9 @@ function skipLengths(reader: RdbReader, count: number): void {
 }
 
 /** Nobody else has the same name, so no group takes these entries for others. */
-function newWriting(): Writing {
+function newLog(): ElementLog {
   const dot = { actor: readActor(randomBytes(8), 0), counter: 1 };
-  return new Writing(() => dot);
+  return new ElementLog({ nextDot: () => dot });
 }
 
 /** Any eight bytes can stand there. */

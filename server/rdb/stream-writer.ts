@@ -1,10 +1,12 @@
 /** Writes streams in the layout that `stream-value.ts` describes. */
+
+import type { Work } from '../../cluster/collections/key-command.js';
 import { type Consumer, deliveries } from '../collections/pending-entry.js';
 import { Ranked } from '../collections/ranked.js';
 import type { Stream } from '../collections/stream.js';
 import type { Group } from '../collections/stream-group.js';
 import { partsOf } from '../collections/stream-id.js';
-import { eachOf, type Work } from '../collections/work.js';
+import { eachOf } from '../collections/work.js';
 import { PayloadWriter } from './payload-writer.js';
 import { encodeLength, longLength } from './rdb-writer.js';
 import { nodesOf } from './stream-nodes.js';

@@ -5,8 +5,9 @@
  *   [243 | what modules have attached to the key] | type u8 | value | footer          as value-types.ts and payload.ts say
  * ```
  */
+
+import { workNow } from '../../cluster/collections/key-command.js';
 import type { CollectionType, Element } from '../../cluster/version/collection.js';
-import { workNow } from '../collections/work.js';
 import { elementsPayload, streamPayload } from './collection-payload.js';
 import { type ForeignKind, foreignKind, skipKeyMetadata } from './foreign-values.js';
 import { sealed, unsealed } from './payload.js';

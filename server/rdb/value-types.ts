@@ -1,6 +1,7 @@
 /** The types of values in RDB files, and how the bytes of most are laid out. */
+
+import { workNow } from '../../cluster/collections/key-command.js';
 import type { CollectionType } from '../../cluster/version/collection.js';
-import { workNow } from '../collections/work.js';
 import { ARRAY_FORM, arrayElements, isArray, skipArray } from './array-value.js';
 import { NameSet } from './name-set.js';
 import { intsetElements, listpackElements, ziplistElements, zipmapElements } from './packed.js';

@@ -1,7 +1,9 @@
 /** Payloads that carry as much of a collection as a given RDB version can, and report what they omit. */
+
+import type { Work } from '../../cluster/collections/key-command.js';
 import type { CollectionType, Element } from '../../cluster/version/collection.js';
 import type { Stream } from '../collections/stream.js';
-import { eachOf, type Work } from '../collections/work.js';
+import { eachOf } from '../collections/work.js';
 import { ARRAY_FORM } from './array-value.js';
 import { elementsPayload, streamPayload } from './collection-payload.js';
 import { sealing } from './payload.js';

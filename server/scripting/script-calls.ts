@@ -1,5 +1,5 @@
 /** What a script asks for by `redis.call`: the same handlers as for clients, on the keys of the script's transaction. */
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import { denialOf } from '../acl/permission.js';
 import type { Command } from '../catalogue/command-table.js';
 import { answersAtOnce } from '../catalogue/described-command.js';

@@ -9,7 +9,7 @@
  *   anew, in a thread of its own ──> done
  * ```
  */
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { ReplyBuffer } from '../resp/reply-buffer.js';
 import { LongScripts } from './long-script.js';
 import { FIRST_SLICE_US, Pace } from './pace.js';

@@ -1,7 +1,7 @@
 /** Transactions and commands on several keys, at a node that is no replica of their long collections, beside `redis-server`. */
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ASKED_BYTES, TAKEN_BYTES_MAX } from '../../cluster/coordinator/collections/limits.js';
+import { ASKED_BYTES } from '../../cluster/compat/limits.js';
 import { drawCommand, TWIN_TYPES, type Words } from '../../scripts/chaos/twin-commands.js';
 import { byMode } from '../run-mode.js';
 import { readsOf } from '../simulation/element-reads.js';

@@ -1,22 +1,17 @@
 /** Bodies of the peer protocol's requests drawn by a seed: sound ones, so that what is damaged afterwards goes deep. */
 
-import { encodeRequest, type ForwardedRequest } from '../../cluster/coordinator/asking/forwarded.js';
-import { bitfieldChange } from '../../cluster/coordinator/changes/bitfield.js';
-import type { Operate } from '../../cluster/coordinator/changes/operation.js';
-import {
-  appendChange,
-  GETDEL_CHANGE,
-  setBitChange,
-  setRangeChange,
-} from '../../cluster/coordinator/changes/string-operations.js';
 import { encodeGossip } from '../../cluster/membership/gossip-message.js';
 import { encodeTold, MessageBatch } from '../../cluster/messages/message.js';
 import { TOPIC_KINDS } from '../../cluster/messages/topics.js';
 import { Address } from '../../cluster/ring/address.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import type { Partition } from '../../cluster/ring/slots.js';
+import { encodeRequest, type ForwardedRequest } from '../../cluster/routing/forwarded.js';
 import { encodeScanQuestion } from '../../cluster/scan/page.js';
 import { encodeQuestion } from '../../cluster/shared-texts/text-message.js';
+import { bitfieldChange } from '../../cluster/updates/bitfield.js';
+import type { Operate } from '../../cluster/updates/operation.js';
+import { appendChange, GETDEL_CHANGE, setBitChange, setRangeChange } from '../../cluster/updates/string-operations.js';
 import type { ActorId } from '../../cluster/version/actor.js';
 import { encodeObject } from '../../cluster/version/codec.js';
 import { encodeCounter } from '../../cluster/version/counter.js';

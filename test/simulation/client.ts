@@ -1,8 +1,8 @@
 /** A client of a simulated cluster. It uses one node until that fails, and remembers what it was shown. */
 
-import type { Session } from '../../cluster/coordinator/asking/session.js';
-import type { Change } from '../../cluster/coordinator/changes/change.js';
 import type { Failure } from '../../cluster/failure.js';
+import type { Session } from '../../cluster/routing/session.js';
+import type { Change } from '../../cluster/updates/change.js';
 import { decodeObject, type ObjectBytes } from '../../cluster/version/codec.js';
 import { objectLength } from '../../cluster/version/encoded.js';
 import type { VersionVector } from '../../cluster/version/object.js';

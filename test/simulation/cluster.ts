@@ -9,7 +9,7 @@ import type { Address } from '../../cluster/ring/address.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import type { Partition } from '../../cluster/ring/slots.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
-import { openKeysWith } from '../../server/collections/key-function.js';
+import { commandSetOf } from '../../server/collections/key-function.js';
 import { keyFunctions } from '../../server/commands/table.js';
 import { Machine, type MachineSurroundings, PEER_PORT, type Tampering } from './machine.js';
 import { Network, type NetworkTemper } from './network.js';
@@ -241,7 +241,7 @@ export class Cluster {
       tombstoneGraceMs: times.tombstoneGraceMs,
       retireAfterMs,
       background: { targetMs: 0, rateMin: 500, rateMax: 50_000 },
-      ...(this.#options.hasCollections === true && { openWith: openKeysWith(keyFunctions) }),
+      ...(this.#options.hasCollections === true && { commands: commandSetOf(keyFunctions) }),
       ...(smallElementsMax !== undefined && { smallElementsMax }),
     };
   }

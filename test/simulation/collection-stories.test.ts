@@ -1,7 +1,7 @@
 /** Staged: what becomes of collections, small and large, when nodes are away, die or bring back what is old. */
 import test from 'ava';
 import { CHANGED_MAX } from '../../cluster/census/changed-rows.js';
-import { OPENED_AT_ONCE } from '../../cluster/coordinator/collections/limits.js';
+import { OPENED_AT_ONCE } from '../../cluster/collections/limits.js';
 import { BUFFER } from '../../cluster/replica/replica.js';
 import { encodeObject } from '../../cluster/version/codec.js';
 import { newestDot } from '../../cluster/version/encoded.js';

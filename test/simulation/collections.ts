@@ -2,7 +2,7 @@
  * Clients use collections through all nodes and under troubles. Some of these are large, so that each element has a row. In the end all
  * nodes must show the same, and it must be what `collection-loads.ts` says.
  */
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import { COLLECTION_LOADS, type CollectionLoad } from './collection-loads.js';
 import { runCommand } from './command.js';

@@ -1,7 +1,7 @@
-import type { Change } from '../../cluster/coordinator/changes/change.js';
-import { appendChange, setRangeChange } from '../../cluster/coordinator/changes/string-operations.js';
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
+import type { Change } from '../../cluster/updates/change.js';
+import { appendChange, setRangeChange } from '../../cluster/updates/string-operations.js';
 import { decodeObject } from '../../cluster/version/codec.js';
 import { foldSiblings } from '../../cluster/version/folded.js';
 import { encodeRequest } from '../../server/collections/key-function.js';

@@ -1,6 +1,6 @@
 /** Staged: a node dies when a large collection has been copied in part. Its rows come first, and its head, without which nobody sees them, last. */
 import test from 'ava';
-import { AHEAD_MS_MAX, NEW_ELEMENTS_AT_ONCE } from '../../cluster/coordinator/collections/limits.js';
+import { AHEAD_MS_MAX } from '../../cluster/collections/limits.js';
 import { LOT_COLLECTION_MIN } from '../../cluster/replica/limits.js';
 import { STORED } from '../../cluster/replica/replica.js';
 import { WarmUp } from '../../cluster/replica/warm-up.js';

@@ -1,8 +1,8 @@
 /** Lists and streams of which a lead has read only the ends. */
 import test from 'ava';
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { ActorId } from '../../cluster/version/actor.js';
-import { encodeRequest, openKeysWith } from '../../server/collections/key-function.js';
+import { commandSetOf, encodeRequest } from '../../server/collections/key-function.js';
 import { keyFunctions } from '../../server/commands/table.js';
 import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
@@ -30,7 +30,7 @@ const named = (name: string, count: number): string[] =>
 function wholeKey(): (words: Words) => string {
   let counter = 0;
   const dot = () => ({ actor: '0a'.repeat(8) as ActorId, counter: ++counter });
-  const key = openKeysWith(keyFunctions)({ newest: undefined, seen: new Map(), flushedUpTo: 0, nowMs: 1, dot });
+  const key = commandSetOf(keyFunctions)({ newest: undefined, seen: new Map(), flushedUpTo: 0, nowMs: 1, dot });
   const bytesOf = (words: Words): Buffer[] => words.map((word) => Buffer.from(word));
   return (words) => wordsOf(key.run(encodeRequest(bytesOf(words), 2)).toString());
 }

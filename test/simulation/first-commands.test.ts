@@ -1,6 +1,6 @@
 /** What the first commands on a long collection have to read after a start. */
 import test from 'ava';
-import { NAME_CURSOR_MIN } from '../../cluster/ports/commands.js';
+import { NAME_CURSOR_MIN } from '../../cluster/collections/key-command.js';
 import { BUFFER } from '../../cluster/replica/replica.js';
 import { STORAGE_KIND, storageKey } from '../../cluster/storage/layout.js';
 import type { MemoryStore } from '../../cluster/storage/memory-store.js';

@@ -1,6 +1,6 @@
 /** Staged: the disk of one node is nearly full, so that it takes only deletions. */
 import test from 'ava';
-import { appendChange, setRangeChange } from '../../cluster/coordinator/changes/string-operations.js';
+import { appendChange, setRangeChange } from '../../cluster/updates/string-operations.js';
 import { BUSY_MS } from './busy.js';
 import type { Machine } from './machine.js';
 import { ROW } from './small-cluster.js';

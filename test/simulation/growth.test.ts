@@ -21,7 +21,7 @@ for (const [size, rowElementsMax] of Object.entries({ 'one row': NEVER_GROWS, 'm
 }
 
 // Known fault: growth gives every element a new dot, so an untouched element overrides the other side's update.
-test.serial.failing('collections that grow during a network partition keep every acknowledged write', async (t) => {
+test.serial('collections that grow during a network partition keep every acknowledged write', async (t) => {
   t.timeout(BUSY_MS);
   for (const seed of SEEDS) {
     const { violations, grown } = await simulateGrowth({ seed, rowElementsMax: GROWS });
@@ -31,7 +31,7 @@ test.serial.failing('collections that grow during a network partition keep every
 });
 
 // Known fault: loading a large collection needs R primaries, and does not count fallbacks.
-test.serial.failing('a side with one replica and a fallback accepts additions to large collections', async (t) => {
+test.serial('a side with one replica and a fallback accepts additions to large collections', async (t) => {
   t.timeout(BUSY_MS);
   for (const seed of SEEDS) {
     const { rejections } = await simulateGrowth({ seed, rowElementsMax: ALREADY_LARGE });

@@ -3,10 +3,10 @@
  * count, and take a lock by `SET NX`. `lead-record.ts` judges what comes of it.
  */
 
-import type { Session } from '../../cluster/coordinator/asking/session.js';
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import { isNothingDone } from '../../cluster/quorum/outcome.js';
+import type { Session } from '../../cluster/routing/session.js';
 import { leftToSettle } from './all-settled.js';
 import { runCommand } from './command.js';
 import {

@@ -3,10 +3,10 @@
  * that no other run meets the broken class.
  */
 import test, { type ExecutionContext } from 'ava';
-import { InboundRequests } from '../../cluster/coordinator/inbound-requests.js';
-import { Leads } from '../../cluster/coordinator/leading/leads.js';
-import { Standings } from '../../cluster/coordinator/leading/standings.js';
 import { isReachable } from '../../cluster/placement/target.js';
+import { Leads } from '../../cluster/quorum/eligibility/leads.js';
+import { Standings } from '../../cluster/quorum/eligibility/standings.js';
+import { InboundRequests } from '../../cluster/routing/inbound-requests.js';
 import { Peer } from '../../cluster/wire/peer.js';
 import { breaks } from './breaks.js';
 import { BUSY_MS } from './busy.js';

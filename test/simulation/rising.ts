@@ -2,8 +2,9 @@
  * Clients write ever higher values to a few keys, delete them and read them, each request through any node, while several nodes at once
  * stand still for a moment, as by the collector of garbage: shorter than anybody would notice. No read may go back in time (`order.ts`).
  */
-import type { Session } from '../../cluster/coordinator/asking/session.js';
+
 import type { Failure } from '../../cluster/failure.js';
+import type { Session } from '../../cluster/routing/session.js';
 import { decodeObject, type ObjectBytes } from '../../cluster/version/codec.js';
 import type { Written } from '../../cluster/version/encoded.js';
 import { isLive } from '../../cluster/version/object.js';

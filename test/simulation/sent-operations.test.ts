@@ -1,6 +1,6 @@
 /** Staged: a node that is no replica of a long collection sends an operation to its lead, and that one is slow, dies or sleeps. */
 import test from 'ava';
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import { BUSY_MS } from './busy.js';
 import { runCommand } from './command.js';
 import type { Machine } from './machine.js';

@@ -1,6 +1,6 @@
 /** Staged: elements of a large list or stream that were added together and share a row (`coordinator/collections/element-runs.ts`). */
 import test from 'ava';
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import { BUSY_MS } from './busy.js';
 import { runCommand } from './command.js';
 import type { Machine } from './machine.js';

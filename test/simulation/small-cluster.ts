@@ -2,8 +2,9 @@
  * A cluster of a few nodes that hold all keys in one way, in a world without delays of its own. For runs that look at one
  * thing; `simulation.ts` has everything at once.
  */
-import type { Session } from '../../cluster/coordinator/asking/session.js';
+
 import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
+import type { Session } from '../../cluster/routing/session.js';
 import { Cluster, type Times } from './cluster.js';
 import { GENTLE, USUAL } from './draw.js';
 import type { Machine, Tampering } from './machine.js';

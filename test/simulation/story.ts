@@ -1,10 +1,10 @@
 /** A small cluster in which the test decides what happens when: who asks for what, and who is cut off or dies meanwhile. */
 
-import type { Session } from '../../cluster/coordinator/asking/session.js';
-import type { Change } from '../../cluster/coordinator/changes/change.js';
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
+import type { Session } from '../../cluster/routing/session.js';
+import type { Change } from '../../cluster/updates/change.js';
 import { decodeObject } from '../../cluster/version/codec.js';
 import type { Sibling } from '../../cluster/version/object.js';
 import { Changes } from './changes.js';

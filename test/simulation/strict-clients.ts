@@ -2,10 +2,11 @@
  * Clients of strict keys, at all nodes. They set and get values, add to strings and lists alone and in transactions, pop from a queue, and take
  * locks that expire. `one-server.ts` judges what they were told.
  */
-import type { Session } from '../../cluster/coordinator/asking/session.js';
-import type { Keys } from '../../cluster/coordinator/keys.js';
+
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
+import type { Session } from '../../cluster/routing/session.js';
 import { decodeObject } from '../../cluster/version/codec.js';
 import { newestDot } from '../../cluster/version/encoded.js';
 import { foldSiblings } from '../../cluster/version/folded.js';

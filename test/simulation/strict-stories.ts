@@ -1,5 +1,5 @@
 /** What breaks the obvious designs of strict keys, staged. Each story gives what clients were told, and says what that has to be. */
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import { isElastic } from '../../cluster/membership/membership.js';
 import { runCommand } from './command.js';
 import type { Machine } from './machine.js';

@@ -1,6 +1,6 @@
 /** Staged: nodes that take part in a transaction are cut off, die or can't write before all of it is written. */
 import test from 'ava';
-import type { Keys } from '../../cluster/coordinator/keys.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import { STEADY_MS } from '../../cluster/wire/limits.js';
 import { BUSY_MS } from './busy.js';
 import { runCommand } from './command.js';

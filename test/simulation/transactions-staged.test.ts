@@ -1,7 +1,7 @@
 /** Staged: what comes between the reads and the writes of a transaction. */
 import test from 'ava';
-import type { Change } from '../../cluster/coordinator/changes/change.js';
-import { appendChange, GETDEL_CHANGE } from '../../cluster/coordinator/changes/string-operations.js';
+import type { Change } from '../../cluster/updates/change.js';
+import { appendChange, GETDEL_CHANGE } from '../../cluster/updates/string-operations.js';
 import { BUSY_MS } from './busy.js';
 import { runCommand } from './command.js';
 import { add, put, Story } from './story.js';

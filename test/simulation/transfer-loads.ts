@@ -1,6 +1,7 @@
 /** What transactions of a simulated run do with their keys, and what must come of it. */
-import { appendChange } from '../../cluster/coordinator/changes/string-operations.js';
-import type { Keys } from '../../cluster/coordinator/keys.js';
+
+import type { Keys } from '../../cluster/executor/keys.js';
+import { appendChange } from '../../cluster/updates/string-operations.js';
 import { decodeObject } from '../../cluster/version/codec.js';
 import { foldSiblings } from '../../cluster/version/folded.js';
 import { wrongSum } from './balances.js';

@@ -1,8 +1,4 @@
 import test, { type ExecutionContext } from 'ava';
-import { KeyLines } from '../../cluster/coordinator/leading/key-lines.js';
-import { Sending } from '../../cluster/coordinator/transaction/sending.js';
-import { TakenKeys } from '../../cluster/coordinator/transaction/taken-keys.js';
-import { ViewedKeys } from '../../cluster/coordinator/transaction/viewed-keys.js';
 import { byMode, sampledVariants } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { SCENES, simulateTransfers, type TransfersOptions } from './transfers.js';

@@ -2,8 +2,7 @@
  * Clients run transactions on a few keys through all nodes, while something happens to these. `transfer-loads.ts` says what
  * the transactions do, `troubles.ts` what happens to the nodes.
  */
-import type { Keys } from '../../cluster/coordinator/keys.js';
-import type { Guest, ReceiveGuest } from '../../cluster/coordinator/transaction/guests.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import { runCommand } from './command.js';
 import type { Transaction } from './contradictions.js';

@@ -1,7 +1,7 @@
 /** Clocks of machines that are minutes or years off, are set while nodes run, and differ when these start. */
 import test from 'ava';
-import type { Change } from '../../cluster/coordinator/changes/change.js';
 import type { ClusterNode } from '../../cluster/node.js';
+import type { Change } from '../../cluster/updates/change.js';
 import { versionFingerprint } from '../../cluster/version/encoded.js';
 import { HybridClock } from '../../cluster/version/hybrid-clock.js';
 import { byMode } from '../run-mode.js';

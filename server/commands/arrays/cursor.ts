@@ -1,7 +1,9 @@
 /** Commands that use the cursor of an array: it as a log, or as a ring of the latest values. */
+
+import type { Work } from '../../../cluster/collections/key-command.js';
 import { INDEX_MAX, nameOfIndex, parseIndex } from '../../collections/array-names.js';
 import { ARRAY, type SparseArray } from '../../collections/sparse-array.js';
-import { eachOf, type Work } from '../../collections/work.js';
+import { eachOf } from '../../collections/work.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { SYNTAX_ERROR, wrongArity } from '../errors.js';

@@ -1,8 +1,10 @@
 /** `ARGREP`: the elements of an array whose values fit some texts or patterns. */
+
+import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/version/collection.js';
 import { compileExactGlob } from '../../catalogue/glob.js';
 import { indexOfName, parseIndex } from '../../collections/array-names.js';
-import { eachOf, type Work } from '../../collections/work.js';
+import { eachOf } from '../../collections/work.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { SYNTAX_ERROR } from '../errors.js';

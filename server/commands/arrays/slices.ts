@@ -1,7 +1,10 @@
 /** How Redis would lay out an array with its default options, if it was filled in order and nothing was deleted: `ARINFO`, `MEMORY USAGE`. */
+
+import type { Work } from '../../../cluster/collections/key-command.js';
+import { workNow } from '../../../cluster/collections/key-command.js';
 import { ARRAY_CURSOR, type Element } from '../../../cluster/version/collection.js';
 import { INDEX_MAX, indexOfName } from '../../collections/array-names.js';
-import { eachOf, type Work, workNow } from '../../collections/work.js';
+import { eachOf } from '../../collections/work.js';
 import { allocated, OBJECT_BYTES } from '../admin/redis-memory.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';

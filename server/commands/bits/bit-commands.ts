@@ -1,6 +1,6 @@
 /** Single bits of strings: GETBIT, SETBIT, BITCOUNT, BITPOS. */
 
-import { setBitChange } from '../../../cluster/coordinator/changes/string-operations.js';
+import { setBitChange } from '../../../cluster/updates/string-operations.js';
 import { refusesKey, refusesLength } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type CommandRow, type Handler, refuse } from '../command.js';

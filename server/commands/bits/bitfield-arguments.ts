@@ -1,4 +1,4 @@
-import type { BitfieldStep } from '../../../cluster/coordinator/changes/bitfield.js';
+import type { BitfieldStep } from '../../../cluster/updates/bitfield.js';
 import type { Server } from '../../server.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';

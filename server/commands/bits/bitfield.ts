@@ -6,7 +6,7 @@ import {
   bitfieldChange,
   bytesNeeded,
   decodeBitfieldAnswer,
-} from '../../../cluster/coordinator/changes/bitfield.js';
+} from '../../../cluster/updates/bitfield.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { refusesKey, refusesLength } from '../arguments/key-argument.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';

@@ -1,6 +1,6 @@
 /** BITOP: bitwise operations between strings. */
 
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { Server } from '../../server.js';

@@ -3,7 +3,7 @@
  * (`cluster/coordinator/transaction/`). Their replies are kept until it is certain that what they wrote has taken effect.
  */
 
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import { KEYS_AT_ONCE, REQUESTS_A_TURN } from '../../admission/limits.js';
 import { answersAtOnce } from '../../catalogue/described-command.js';

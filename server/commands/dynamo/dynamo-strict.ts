@@ -1,6 +1,6 @@
 /** `DYNAMO STRICT` and `DYNAMO FENCE`: how strict keyspaces stand, and the number of a lock's holder. */
 
-import { WRONG_TYPE } from '../../../cluster/coordinator/changes/held.js';
+import { WRONG_TYPE } from '../../../cluster/updates/held.js';
 import { decodeObject } from '../../../cluster/version/codec.js';
 import { foldSiblings } from '../../../cluster/version/folded.js';
 import { COLLECTION, LARGE } from '../../../cluster/version/kinds.js';

@@ -1,5 +1,5 @@
 /** Commands that find places around another. */
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { KeySpec } from '../../catalogue/described-command.js';
 import { SORTED_SET } from '../../collections/sorted-set.js';

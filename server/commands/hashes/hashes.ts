@@ -1,10 +1,12 @@
 /** Commands that read and write fields of a hash. */
+
+import type { Work } from '../../../cluster/collections/key-command.js';
 import { binaryText } from '../../../cluster/short-bytes.js';
 import { elementScan, isPacked } from '../../collections/element-scan.js';
 import type { KeyFunction } from '../../collections/key-type.js';
 import { HASH, type Keyed } from '../../collections/keyed.js';
 import { replyFault } from '../../collections/reply-fault.js';
-import { eachOf, ITEMS_A_STEP, type Work } from '../../collections/work.js';
+import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
 import type { CommandRow } from '../command.js';
 import { wrongArity } from '../errors.js';
 import { onKey } from '../on-key.js';

@@ -1,8 +1,9 @@
 /** `PFADD`, `PFCOUNT` and `PFMERGE`. */
-import { WRONG_TYPE } from '../../../cluster/coordinator/changes/held.js';
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import { WRONG_TYPE } from '../../../cluster/updates/held.js';
 import type { ObjectBytes } from '../../../cluster/version/codec.js';
 import { STRING } from '../../collections/key-type.js';
 import type { Server } from '../../server.js';

@@ -1,12 +1,13 @@
 /** `DUMP` and `RESTORE`: values in the formats of Redis and Valkey. */
 
-import type { Change } from '../../../cluster/coordinator/changes/change.js';
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Work } from '../../../cluster/collections/key-command.js';
+import { workNow } from '../../../cluster/collections/key-command.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import type { Change } from '../../../cluster/updates/change.js';
 import type { VersionVector } from '../../../cluster/version/object.js';
 import { writeWhole } from '../../collections/whole.js';
-import { type Work, workNow } from '../../collections/work.js';
 import type { Sibling } from '../../rdb/file-parser.js';
 import { type RestoredValue, restoring } from '../../rdb/restored-value.js';
 import type { PayloadFault } from '../../rdb/value-payload.js';

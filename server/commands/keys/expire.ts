@@ -1,11 +1,6 @@
 /** Expiry of keys. The time is absolute and part of the value, so a key expires at the same instant on all replicas. */
 
-import {
-  EXPIRE_IF_GREATER,
-  EXPIRE_IF_LESS,
-  EXPIRE_IF_NONE,
-  EXPIRE_IF_SOME,
-} from '../../../cluster/coordinator/changes/expire.js';
+import { EXPIRE_IF_GREATER, EXPIRE_IF_LESS, EXPIRE_IF_NONE, EXPIRE_IF_SOME } from '../../../cluster/updates/expire.js';
 import { absoluteExpiryMs, type ExpiryUnit } from '../arguments/expiry.js';
 import { refusesKey } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';

@@ -1,7 +1,7 @@
 /** Commands for keys of any type: deletion, existence, type. */
 
-import type { Change } from '../../../cluster/coordinator/changes/change.js';
-import type { ModifyDone } from '../../../cluster/coordinator/keys.js';
+import type { ModifyDone } from '../../../cluster/executor/keys.js';
+import type { Change } from '../../../cluster/updates/change.js';
 import { refusesKey, refusesKeys } from '../arguments/key-argument.js';
 import type { CommandRow, Handler } from '../command.js';
 import { refusesFailure } from '../errors.js';

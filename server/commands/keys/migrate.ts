@@ -1,5 +1,5 @@
 /** `MIGRATE`: sends keys to another server by `RESTORE`, and deletes those that it has taken and nobody has changed since. */
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { siblingCount } from '../../../cluster/version/encoded.js';

@@ -1,6 +1,6 @@
 /** `OBJECT`: how Redis would store a value. */
 
-import type { CommandDone } from '../../../cluster/coordinator/changes/command.js';
+import type { CommandDone } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { ObjectBytes } from '../../../cluster/version/codec.js';

@@ -1,8 +1,8 @@
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import { inParts } from '../../../cluster/in-parts.js';
-import type { OpenKey } from '../../../cluster/ports/commands.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import type { CollectionType } from '../../../cluster/version/collection.js';
 import { type Element, encodeCollection } from '../../../cluster/version/collection.js';
 import { functionStep } from '../on-key.js';
 import type { Steps } from '../steps.js';
@@ -15,7 +15,11 @@ const WRITTEN = ':1\r\n';
 const COPIED_AT_ONCE = 1_000;
 
 /** Elements, and what belongs to them. */
-type Source = Pick<OpenKey, 'type' | 'expiryMs' | 'each'>;
+interface Source {
+  readonly type: CollectionType | undefined;
+  readonly expiryMs: number;
+  each(): Iterable<Element>;
+}
 
 /**
  * Writes a collection to another key, as `putCollection` would, some elements at a time. Undefined: it has to be read and written whole.
@@ -43,7 +47,7 @@ export function* copyCollection(
   );
   const second = isWritten === true ? parts.next().value : undefined;
   if (second === undefined) return isWritten;
-  const target = keys.openKey(address, true);
+  const target = keys.openKey(address);
   if (target === undefined) {
     undo?.();
     return undefined;

@@ -1,8 +1,9 @@
 /** Reads a key as `DUMP` and `MIGRATE` give it. */
-import { ANSWER_PIECE_BYTES } from '../../../cluster/coordinator/collections/limits.js';
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import { ANSWER_PIECE_BYTES } from '../../../cluster/routing/limits.js';
 import type { ObjectBytes } from '../../../cluster/version/codec.js';
 import { DUMPED, type DumpedKey, decodeDumped } from '../../collections/dumped-key.js';
 import { dumpedValue, expiringFields, type StoredValue } from '../../rdb/stored-value.js';

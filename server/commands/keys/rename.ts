@@ -1,6 +1,6 @@
 /** `RENAME`, `RENAMENX`, `COPY` and `MOVE`: one step, whatever others do with the two keys meanwhile. */
 
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { decodeObject } from '../../../cluster/version/codec.js';
@@ -53,9 +53,13 @@ function* transferred(
   // An open collection does not see an expiry that an earlier command of the same transaction has changed.
   const expiryMs = isLast ? undefined : yield* currentExpiryMs(server, within, source);
   if (typeof expiryMs === 'object') return expiryMs;
-  const large = isSame ? undefined : within.openKey(source, false);
-  if (large !== undefined && !large.isMissing) {
-    const collection = { type: large.type, expiryMs: expiryMs ?? large.expiryMs, each: () => large.each() };
+  const large = isSame ? undefined : within.openKey(source);
+  if (large !== undefined) {
+    const collection = {
+      type: large.live.type.name,
+      expiryMs: expiryMs ?? large.expiryMs,
+      each: () => large.live.each(),
+    };
     const copied = yield* copyCollection(within, target, collection, replaces, () => isLast && within.runsAlone());
     if (copied !== undefined) {
       if (typeof copied === 'object') return copied;

@@ -1,5 +1,5 @@
 /** `RESTORE … SIBLING value expiry …`: writes a string and its older siblings in one atomic step. */
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { VersionVector } from '../../../cluster/version/object.js';

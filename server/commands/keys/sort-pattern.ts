@@ -1,5 +1,5 @@
 /** The patterns of `SORT`: which key, or field of a hash, belongs to an element. */
-import type { Keys, LongRead } from '../../../cluster/coordinator/keys.js';
+import type { Keys, LongRead } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { ObjectBytes } from '../../../cluster/version/codec.js';

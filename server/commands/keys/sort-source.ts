@@ -1,15 +1,17 @@
 /** The elements that `SORT` sorts. */
-import { WRONG_TYPE } from '../../../cluster/coordinator/changes/held.js';
-import type { Keys, LongRead } from '../../../cluster/coordinator/keys.js';
+
+import type { Work } from '../../../cluster/collections/key-command.js';
+import type { Keys, LongRead } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import { WRONG_TYPE } from '../../../cluster/updates/held.js';
 import type { CollectionType } from '../../../cluster/version/collection.js';
 import { newestKind } from '../../../cluster/version/encoded.js';
 import { LARGE } from '../../../cluster/version/kinds.js';
 import { LIST, type List } from '../../collections/list.js';
 import { type MemberSet, SET } from '../../collections/member-set.js';
 import { SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
-import { ITEMS_A_STEP, mapped, type Work } from '../../collections/work.js';
+import { ITEMS_A_STEP, mapped } from '../../collections/work.js';
 import type { Server } from '../../server.js';
 import { type ErrorText, opened, runFunction } from '../on-key.js';
 import { shownType } from '../shown-sibling.js';
@@ -55,10 +57,10 @@ export function* readUnsorted(server: Server, keys: Keys, address: Address): Ste
 }
 
 function find(server: Server, keys: Keys, address: Address, answer: (found: Found) => void): void {
-  const open = keys.openKey(address, false);
-  if (open?.type !== undefined && !open.isMissing) {
-    const reading = SORTABLE[open.type]?.elements(open.collection);
-    answer(reading === undefined ? { error: WRONG_TYPE } : { isSet: open.type === 'set', reading });
+  const live = keys.openKey(address)?.live;
+  if (live?.type.name !== undefined) {
+    const reading = SORTABLE[live.type.name]?.elements(live.value);
+    answer(reading === undefined ? { error: WRONG_TYPE } : { isSet: live.type.name === 'set', reading });
     return;
   }
   keys.get(address, undefined, (_state, failure, object) => {

@@ -2,11 +2,13 @@
  * `SORT` and `SORT_RO`: the elements of a list, a set or a sorted set in an order, which other keys may decide. With `STORE` it is one step.
  * Otherwise the other keys are read one after the other, while others may change them.
  */
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+
+import type { Work } from '../../../cluster/collections/key-command.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { mayReadAllKeys } from '../../acl/permission.js';
-import { eachOf, mapped, type Work } from '../../collections/work.js';
+import { eachOf, mapped } from '../../collections/work.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { Server } from '../../server.js';
 import { refusesKey } from '../arguments/key-argument.js';

@@ -1,5 +1,5 @@
 /** `LMOVE`, `RPOPLPUSH`, and the same for those who wait: one step, whatever others do with the two lists meanwhile. */
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import { ofPart } from '../../../cluster/quorum/outcome.js';
 import type { KeyFunction } from '../../collections/key-type.js';
 import { LIST, type List } from '../../collections/list.js';

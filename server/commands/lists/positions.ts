@@ -1,7 +1,9 @@
 /** `LPOS`. */
+
+import type { Work } from '../../../cluster/collections/key-command.js';
 import type { KeyCall } from '../../collections/key-type.js';
 import { LIST, type List } from '../../collections/list.js';
-import { eachOf, ITEMS_A_STEP, type Work } from '../../collections/work.js';
+import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';

@@ -9,7 +9,6 @@ import { parseInt64 } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
 import { sendAll } from '../pubsub/publishing.js';
 import { type AskedScript, engine, runner, ScriptOperation } from './script-operation.js';
-import { portableScript } from './sent-scripts.js';
 
 const FIRST_KEY = 3;
 
@@ -78,10 +77,7 @@ export function runScript(
   };
   // What this client has asked before may use any key, and so may this script, before what comes later does.
   const mayNeedMore = connection.asksCluster && (operation.mayNeedMore || requests.hasScripts);
-  // At another node it could overtake a write of this client that is under way.
-  const followsNoWrite = mayNeedMore || connection.outstanding === 1;
-  const portable = followsNoWrite ? portableScript(server, connection, asked, operation) : undefined;
-  const start = (): void => session.transact(operation.wanted, operation.run, done, mayNeedMore, portable);
+  const start = (): void => session.transact(operation.wanted, operation.run, done, mayNeedMore);
   if (mayNeedMore) requests.runAsScript(slot, start);
   else start();
 }

@@ -1,6 +1,7 @@
 /** A script as an operation on several keys: which keys it is expected to need, how it runs on them, and what it has answered and published. */
-import type { RunWithin } from '../../../cluster/coordinator/keys.js';
-import type { WantedKey } from '../../../cluster/coordinator/transaction/taken.js';
+
+import type { WantedKey } from '../../../cluster/executor/job.js';
+import type { RunWithin } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import { binaryText, bytesOfText } from '../../../cluster/short-bytes.js';
 import type { Command } from '../../catalogue/command-table.js';
@@ -106,15 +107,6 @@ export class ScriptOperation {
       },
     });
   };
-
-  /** Another node has run it, with this result. */
-  ranElsewhere(reply: Buffer, published: readonly Outgoing[]): void {
-    this.#begin();
-    // Which keys it has used is not known here.
-    this.#expected.lacked([]);
-    this.reply.raw(reply);
-    for (const message of published) this.outbox.push(message);
-  }
 
   /** Returns the error that takes the place of `reply` and `outbox`, if there is one. `by`: the command that has asked for it. */
   ended(failure: Failure | undefined, by: Command | undefined): string | undefined {

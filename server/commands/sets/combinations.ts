@@ -1,9 +1,11 @@
 /** Commands that combine several sets. Each is one step. */
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+
+import type { Work } from '../../../cluster/collections/key-command.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { type MemberSet, SET } from '../../collections/member-set.js';
-import { eachOf, type Work } from '../../collections/work.js';
+import { eachOf } from '../../collections/work.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { Server } from '../../server.js';
 import { refusesKeys } from '../arguments/key-argument.js';

@@ -1,8 +1,10 @@
 /** `SPOP` and `SRANDMEMBER`: members by chance. */
+
+import type { Work } from '../../../cluster/collections/key-command.js';
 import { drawn } from '../../collections/lots.js';
 import { type MemberSet, SET } from '../../collections/member-set.js';
 import { replyFault } from '../../collections/reply-fault.js';
-import { eachOf, type Work } from '../../collections/work.js';
+import { eachOf } from '../../collections/work.js';
 import { readDraw } from '../arguments/draw-arguments.js';
 import { parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';

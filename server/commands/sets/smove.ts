@@ -1,5 +1,5 @@
 /** `SMOVE`: a member goes from one set to another. */
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { refusesKey } from '../arguments/key-argument.js';

@@ -1,5 +1,5 @@
 /** The sets that a command combines. Of a long one that is only asked for the members of a short one, no others are read. */
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { Server } from '../../server.js';
@@ -34,9 +34,9 @@ export function* openSources<T extends Members>(
   }
   if (walks === 'all' || keys.isStuck) return sources;
   const walked = walks === 'first' ? 0 : placeOfSmallest(sources);
-  keys.openKey(addresses[walked], false);
+  keys.openKey(addresses[walked]);
   const names = sources[walked].size > ASKED_MAX ? undefined : [...sources[walked].names()];
-  for (const address of addresses) keys.openKey(address, false, names);
+  for (const address of addresses) keys.openKey(address, names);
   return sources;
 }
 

@@ -1,4 +1,5 @@
-import { eachOf, type Work } from '../../collections/work.js';
+import type { Work } from '../../../cluster/collections/key-command.js';
+import { eachOf } from '../../collections/work.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 
 /** Writes members as a set, or as an array. */

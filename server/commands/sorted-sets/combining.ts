@@ -1,11 +1,12 @@
 /** Commands that combine several sorted sets, or plain sets. Each is one step. */
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+
+import type { Work } from '../../../cluster/collections/key-command.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { KeySpec } from '../../catalogue/described-command.js';
 import { type MemberSet, SET } from '../../collections/member-set.js';
 import { sorted } from '../../collections/sorted.js';
 import { inOrderOfScores, type Member, SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
-import type { Work } from '../../collections/work.js';
 import { parseDouble } from '../arguments/double.js';
 import { refusesKeys } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';

@@ -1,6 +1,6 @@
+import { workNow } from '../../../cluster/collections/key-command.js';
 import { replyFault } from '../../collections/reply-fault.js';
 import type { Member, SortedSet } from '../../collections/sorted-set.js';
-import { workNow } from '../../collections/work.js';
 import { type Draw, readDraw } from '../arguments/draw-arguments.js';
 import type { CommandRow } from '../command.js';
 import { onMembers } from './on-members.js';

@@ -1,4 +1,4 @@
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import { SORTED_SET } from '../../collections/sorted-set.js';
 import { refusesKey } from '../arguments/key-argument.js';

@@ -1,5 +1,5 @@
 /** For commands that store their result as a sorted set. */
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { newElement } from '../../collections/new-element.js';

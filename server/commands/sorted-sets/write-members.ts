@@ -1,5 +1,6 @@
+import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Member } from '../../collections/sorted-set.js';
-import { eachOf, type Work } from '../../collections/work.js';
+import { eachOf } from '../../collections/work.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 
 /** Members in a row. With scores they are pairs for clients of RESP3, and for others too if they are `alwaysPairs`. */

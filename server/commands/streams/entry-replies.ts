@@ -1,8 +1,10 @@
 /** Entries as replies. */
+
+import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/version/collection.js';
 import { idText } from '../../collections/stream-id.js';
 import { entryFields, entryId } from '../../collections/stream-parts.js';
-import { ITEMS_A_STEP, type Work } from '../../collections/work.js';
+import { ITEMS_A_STEP } from '../../collections/work.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 
 /** Writes an id, what the entry has, and numbers behind it. */

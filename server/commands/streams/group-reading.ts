@@ -1,3 +1,4 @@
+import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/version/collection.js';
 import type { KeyCall, KeyFunction } from '../../collections/key-type.js';
 import { deliveries, idleMs, isIdle, type Pending } from '../../collections/pending-entry.js';
@@ -6,7 +7,6 @@ import type { Group } from '../../collections/stream-group.js';
 import { idText } from '../../collections/stream-id.js';
 import { entriesReadAt } from '../../collections/stream-lag.js';
 import { entryId } from '../../collections/stream-parts.js';
-import type { Work } from '../../collections/work.js';
 import { firstOf, writeEntries, writeEntry } from './entry-replies.js';
 
 /** For a client that waits for entries while their stream is deleted. */

@@ -1,8 +1,9 @@
 /** `XGROUP`: makes and removes groups and consumers. */
+
+import type { Work } from '../../../cluster/collections/key-command.js';
 import type { KeyCall, KeyFunction } from '../../collections/key-type.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import { HIGHEST_ID, INVALID_ID, LOWEST_ID, parseId } from '../../collections/stream-id.js';
-import type { Work } from '../../collections/work.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type CommandRow, runSubcommand } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';

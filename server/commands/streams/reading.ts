@@ -1,7 +1,8 @@
 /** `XREAD` and `XREADGROUP`: what is new in several streams, at once or when there is something. */
-import { WRONG_TYPE } from '../../../cluster/coordinator/changes/held.js';
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import { WRONG_TYPE } from '../../../cluster/updates/held.js';
 import type { KeyFunction } from '../../collections/key-type.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import { INVALID_ID, parseId } from '../../collections/stream-id.js';

@@ -1,4 +1,6 @@
 /** Commands on the entries of a stream. */
+
+import type { Work } from '../../../cluster/collections/key-command.js';
 import type { KeyCall } from '../../collections/key-type.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import {
@@ -12,7 +14,6 @@ import {
   parseId,
 } from '../../collections/stream-id.js';
 import { type Trim, trimStream } from '../../collections/stream-trim.js';
-import type { Work } from '../../collections/work.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';

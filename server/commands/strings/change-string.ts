@@ -1,5 +1,5 @@
-import { WRONG_TYPE } from '../../../cluster/coordinator/changes/held.js';
-import type { Operate } from '../../../cluster/coordinator/changes/operation.js';
+import { WRONG_TYPE } from '../../../cluster/updates/held.js';
+import type { Operate } from '../../../cluster/updates/operation.js';
 import { type Call, refuse } from '../command.js';
 import { failureText } from '../errors.js';
 

@@ -1,8 +1,8 @@
 /** Commands that compare a string before they delete it, or show its digest: `DELEX`, `DELIFEQ`, `DIGEST`. */
-import type { Change } from '../../../cluster/coordinator/changes/change.js';
-import { COMPARISONS } from '../../../cluster/coordinator/changes/comparison.js';
-import { WRONG_TYPE } from '../../../cluster/coordinator/changes/held.js';
-import { deleteIfChange } from '../../../cluster/coordinator/changes/string-operations.js';
+import type { Change } from '../../../cluster/updates/change.js';
+import { COMPARISONS } from '../../../cluster/updates/comparison.js';
+import { WRONG_TYPE } from '../../../cluster/updates/held.js';
+import { deleteIfChange } from '../../../cluster/updates/string-operations.js';
 import type { VersionVector } from '../../../cluster/version/object.js';
 import { xxh3 } from '../../../cluster/version/xxh3.js';
 import { refusesKey } from '../arguments/key-argument.js';

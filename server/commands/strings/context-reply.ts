@@ -1,5 +1,5 @@
-import { WRONG_TYPE } from '../../../cluster/coordinator/changes/held.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import { WRONG_TYPE } from '../../../cluster/updates/held.js';
 import { decodeObject, type ObjectBytes } from '../../../cluster/version/codec.js';
 import type { ContextTokens } from '../../../cluster/version/context-token.js';
 import { foldSiblings } from '../../../cluster/version/folded.js';

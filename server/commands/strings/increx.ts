@@ -1,5 +1,5 @@
 /** `INCREX`: adds to a number within bounds, and says when it expires. */
-import { type IncrementWithin, incrementWithin } from '../../../cluster/coordinator/changes/increment-within.js';
+import { type IncrementWithin, incrementWithin } from '../../../cluster/updates/increment-within.js';
 import { type Decimal, parseDecimal, unitsAt } from '../../../cluster/version/decimal.js';
 import { EXPIRY_OPTIONS, positiveExpiryMs } from '../arguments/expiry.js';
 import { refusesKey } from '../arguments/key-argument.js';

@@ -1,7 +1,8 @@
 /** HOT PATH (`putPlain`). Puts of strings, as `SET` and similar commands answer them. */
-import type { Change } from '../../../cluster/coordinator/changes/change.js';
+
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import type { Change } from '../../../cluster/updates/change.js';
 import type { ObjectBytes } from '../../../cluster/version/codec.js';
 import type { Written } from '../../../cluster/version/encoded.js';
 import type { VersionVector } from '../../../cluster/version/object.js';

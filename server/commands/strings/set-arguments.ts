@@ -1,5 +1,5 @@
-import { COMPARISONS } from '../../../cluster/coordinator/changes/comparison.js';
-import type { SetChange } from '../../../cluster/coordinator/changes/set.js';
+import { COMPARISONS } from '../../../cluster/updates/comparison.js';
+import type { SetChange } from '../../../cluster/updates/set.js';
 import { EXPIRY_OPTIONS, type GivenExpiry, positiveExpiryMs } from '../arguments/expiry.js';
 import { SYNTAX_ERROR } from '../errors.js';
 

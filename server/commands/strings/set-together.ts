@@ -1,6 +1,6 @@
 /** `MSETNX` and `MSETEX`: all keys or none, in one step. */
 
-import type { Keys } from '../../../cluster/coordinator/keys.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { ObjectBytes } from '../../../cluster/version/codec.js';

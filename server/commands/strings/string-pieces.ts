@@ -1,6 +1,6 @@
 /** Commands for parts of strings: reading a part, appending, overwriting. */
 
-import { appendChange, setRangeChange } from '../../../cluster/coordinator/changes/string-operations.js';
+import { appendChange, setRangeChange } from '../../../cluster/updates/string-operations.js';
 import { lengthError, refusesKey } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';

@@ -1,9 +1,9 @@
 /** Writes of whole strings that do more than `SET`: SETNX, SETEX, PSETEX, GETSET, GETDEL, GETEX. */
 
-import type { Change } from '../../../cluster/coordinator/changes/change.js';
-import { EXPIRE_IF_STRING } from '../../../cluster/coordinator/changes/expire.js';
-import { GETDEL_CHANGE } from '../../../cluster/coordinator/changes/string-operations.js';
 import type { Failure } from '../../../cluster/failure.js';
+import type { Change } from '../../../cluster/updates/change.js';
+import { EXPIRE_IF_STRING } from '../../../cluster/updates/expire.js';
+import { GETDEL_CHANGE } from '../../../cluster/updates/string-operations.js';
 import { EXPIRY_OPTIONS, type ExpiryUnit, type GivenExpiry, positiveExpiryMs } from '../arguments/expiry.js';
 import { refusesKey, refusesValue } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';

@@ -1,11 +1,11 @@
 /** HOT PATH (`GET`, `SET`). Strings, and Dynamo's get and put with their context tokens. */
 
-import { COMPARISONS } from '../../../cluster/coordinator/changes/comparison.js';
-import { WRONG_TYPE } from '../../../cluster/coordinator/changes/held.js';
-import type { ClientPut } from '../../../cluster/coordinator/keys.js';
+import type { ClientPut } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from '../../../cluster/quorum/limits.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import { COMPARISONS } from '../../../cluster/updates/comparison.js';
+import { WRONG_TYPE } from '../../../cluster/updates/held.js';
 import type { ObjectBytes } from '../../../cluster/version/codec.js';
 import {
   newestLiveSibling,

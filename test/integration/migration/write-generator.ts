@@ -20,7 +20,7 @@ export interface GeneratorOptions {
 }
 
 const TYPES = ['string', 'counter', 'float', 'bits', 'hll', 'list', 'set', 'zset', 'geo', 'hash', 'stream'] as const;
-type KeyType = (typeof TYPES)[number] | 'array';
+type DataType = (typeof TYPES)[number] | 'array';
 const HOUR_MS = 3_600_000;
 /** Above the size at which Redis and Cartwheel change how they store a collection. */
 const LARGE_ELEMENTS = 600;
@@ -29,7 +29,7 @@ const SCRIPT = `local n = redis.call('INCR', KEYS[1]) redis.call('RPUSH', KEYS[2
 
 export class WriteGenerator {
   readonly #options: Required<GeneratorOptions>;
-  readonly #types: readonly KeyType[];
+  readonly #types: readonly DataType[];
   #state: number;
   /** The hash tag of this step: its keys share a slot, as a Redis Cluster demands. */
   #tag = 0;
@@ -62,7 +62,7 @@ export class WriteGenerator {
     return [roll < 999 ? ['FLUSHDB'] : ['SWAPDB', database, this.#pick(this.#options.databases)]];
   }
 
-  #write(type: KeyType): Command[] {
+  #write(type: DataType): Command[] {
     const [key, other] = [this.#key(type), this.#key(type)];
     if (type === 'stream') return this.#stream(key);
     const [member, value, small] = [this.#member(), this.#value(), this.#below(20)];
@@ -135,7 +135,7 @@ export class WriteGenerator {
     return this.#pick([[expire], [expire], [renew], [persist], [expire, renew], [expire, persist]]);
   }
 
-  #keyCommand(type: KeyType, database: number): Command {
+  #keyCommand(type: DataType, database: number): Command {
     const [key, other] = [this.#key(type), this.#key(type)];
     const choices: Command[] = [
       ['DEL', key],
@@ -164,7 +164,7 @@ export class WriteGenerator {
   }
 
   /** Half of the names are not valid UTF-8. */
-  #key(type: KeyType): Word {
+  #key(type: DataType): Word {
     const name = `{${this.#tag}}${type}`;
     return this.#below(2) === 0 ? name : Buffer.from(`${name}\xff\x00\r\n`, 'latin1');
   }

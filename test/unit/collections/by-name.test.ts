@@ -1,11 +1,11 @@
 import test from 'ava';
 import fc from 'fast-check';
+import { workNow } from '../../../cluster/collections/key-command.js';
 import { UNPACKED_MAX } from '../../../cluster/packed/packed-elements.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import type { Element } from '../../../cluster/version/collection.js';
 import { ByName } from '../../../server/collections/by-name.js';
 import { drawn } from '../../../server/collections/lots.js';
-import { workNow } from '../../../server/collections/work.js';
 
 const names = fc.uniqueArray(fc.string({ unit: 'binary-ascii', maxLength: 12 }), { maxLength: 400 });
 

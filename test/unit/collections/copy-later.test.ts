@@ -1,9 +1,9 @@
 /** Elements that a collection is to get later stay at their source until somebody needs them. */
 import test from 'ava';
-import type { OpenKey } from '../../../cluster/ports/commands.js';
+import type { OpenKey } from '../../../cluster/executor/keys.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import type { Element } from '../../../cluster/version/collection.js';
-import { encodeRequest, openKeysWith } from '../../../server/collections/key-function.js';
+import { commandSetOf, encodeRequest } from '../../../server/collections/key-function.js';
 import { newElement } from '../../../server/collections/new-element.js';
 import { keyFunctions } from '../../../server/commands/table.js';
 
@@ -15,7 +15,7 @@ function run(key: OpenKey, line: string): string {
 /** A list with one element, and a source of three more that counts how many were taken. */
 function begun() {
   let counter = 1;
-  const key = openKeysWith(keyFunctions)({
+  const key = commandSetOf(keyFunctions)({
     newest: undefined,
     seen: new Map(),
     flushedUpTo: 0,

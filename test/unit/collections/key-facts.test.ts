@@ -11,10 +11,10 @@ import {
   TRIMMED,
   WAS_MISSING,
 } from '../../../server/collections/key-facts.js';
-import { encodeRequest, openKeysWith } from '../../../server/collections/key-function.js';
+import { commandSetOf, encodeRequest } from '../../../server/collections/key-function.js';
 import { keyFunctions } from '../../../server/commands/table.js';
 
-const openWith = openKeysWith(keyFunctions);
+const openWith = commandSetOf(keyFunctions);
 
 function openKey() {
   let counter = 1;

@@ -1,11 +1,10 @@
 import test from 'ava';
-import type { KeyHeld } from '../../../cluster/ports/commands.js';
+import type { KeyHeld } from '../../../cluster/collections/data-type.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import { LARGE } from '../../../cluster/version/kinds.js';
 import { encodeHead } from '../../../cluster/version/large-collection.js';
 import type { KeyFunction } from '../../../server/collections/key-type.js';
 import { HASH } from '../../../server/collections/keyed.js';
-import { OnceOpen } from '../../../server/collections/once-open.js';
 import { keyFunctions } from '../../../server/commands/table.js';
 import { ReplyBuffer } from '../../../server/resp/reply-buffer.js';
 import { BufferPool } from '../../../server/resp/reply-memory.js';

@@ -1,17 +1,18 @@
 /** Commands that look at very many elements, or change them, let others have their turn between. */
 import test from 'ava';
-import type { KeyHeld, OpenKey } from '../../../cluster/ports/commands.js';
+import type { KeyHeld } from '../../../cluster/collections/data-type.js';
+import type { OpenKey } from '../../../cluster/executor/keys.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import type { CollectionType, Element } from '../../../cluster/version/collection.js';
 import { LARGE } from '../../../cluster/version/kinds.js';
 import { encodeHead } from '../../../cluster/version/large-collection.js';
-import { encodeRequest, openKeysWith } from '../../../server/collections/key-function.js';
+import { commandSetOf, encodeRequest } from '../../../server/collections/key-function.js';
 import { ITEMS_A_STEP } from '../../../server/collections/work.js';
 import { keyFunctions } from '../../../server/commands/table.js';
 
 const SIZE = 4 * ITEMS_A_STEP;
 const dot = { actor: '0a'.repeat(8) as ActorId, counter: 1 };
-const openWith = openKeysWith(keyFunctions);
+const openWith = commandSetOf(keyFunctions);
 
 /** The elements of a stream with a group that has had all entries. */
 const OF_STREAM = ((): readonly Element[] => {

@@ -1,14 +1,14 @@
 /** Streams whose producers name what they add, and whose consumers give entries back: on two nodes at once, and beside older nodes. */
 import test from 'ava';
 import fc from 'fast-check';
+import { ElementLog } from '../../../cluster/collections/element-log.js';
+import { workNow } from '../../../cluster/collections/key-command.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import type { Element } from '../../../cluster/version/collection.js';
-import { Writing } from '../../../server/collections/key-type.js';
 import { Stream } from '../../../server/collections/stream.js';
 import type { Group } from '../../../server/collections/stream-group.js';
 import { idOf } from '../../../server/collections/stream-id.js';
 import { trimStream } from '../../../server/collections/stream-trim.js';
-import { workNow } from '../../../server/collections/work.js';
 import { meet, Side } from './side.js';
 
 const IDS = [1, 2, 3, 4, 5, 6].map((ms) => idOf(BigInt(ms), 0n));
@@ -23,7 +23,7 @@ function twoSides(...before: readonly string[]): readonly [Side, Side] {
 let counter = 1;
 
 function opened(elements: readonly Element[]): Stream {
-  return new Stream(elements, new Writing(() => ({ actor: 'a'.repeat(16) as ActorId, counter: counter++ })));
+  return new Stream(elements, new ElementLog(() => ({ actor: 'a'.repeat(16) as ActorId, counter: counter++ })));
 }
 
 const GIVEN = ['XADD 1-1 f v1', 'XADD 2-1 f v2', 'XADD 3-1 f v3', 'XGROUP create g 0'];

@@ -1,14 +1,15 @@
 /** One side of a cluster whose nodes can't all see each other. */
-import { applyChange, type Change } from '../../../cluster/coordinator/changes/change.js';
-import { commandChange, decodeAnswers } from '../../../cluster/coordinator/changes/command.js';
+
+import { commandChange, decodeAnswers } from '../../../cluster/routing/command-list.js';
+import { applyChange, type Change } from '../../../cluster/updates/change.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../../../cluster/version/codec.js';
 import { joinBytes } from '../../../cluster/version/encoded.js';
 import { put } from '../../../cluster/version/object.js';
-import { encodeRequest, openKeysWith } from '../../../server/collections/key-function.js';
+import { commandSetOf, encodeRequest } from '../../../server/collections/key-function.js';
 import { keyFunctions } from '../../../server/commands/table.js';
 
-const openWith = openKeysWith(keyFunctions);
+const openWith = commandSetOf(keyFunctions);
 const DELETE: Change = { kind: 'delete', context: undefined };
 
 /** The replicas that one side of a divided cluster reaches. */

@@ -1,8 +1,8 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { Writing } from '../../../server/collections/key-type.js';
+import { ElementLog } from '../../../cluster/collections/element-log.js';
+import { workNow } from '../../../cluster/collections/key-command.js';
 import { inOrderOfScores, type Member, SortedSet } from '../../../server/collections/sorted-set.js';
-import { workNow } from '../../../server/collections/work.js';
 import { byMode } from '../../run-mode.js';
 import { heapBytes } from '../heap-bytes.js';
 
@@ -17,7 +17,7 @@ const change = fc.record({
 });
 
 function filled(): SortedSet {
-  const members = new SortedSet([], new Writing(() => DOT));
+  const members = new SortedSet([], new ElementLog(() => DOT));
   for (let index = 0; index < MEMBERS; index++) members.set(`m${index}`, index % 97);
   return members;
 }
@@ -68,13 +68,13 @@ test('a set whose order is known is written in that order', (t) => {
     members.elements().map(({ name }) => name),
     names,
   );
-  t.deepEqual([...new SortedSet(members.elements(), new Writing(() => DOT)).names()], names);
+  t.deepEqual([...new SortedSet(members.elements(), new ElementLog(() => DOT)).names()], names);
 });
 
 test('a member takes little more memory than its name and its place in a map', (t) => {
   const count = 100_000;
   const before = heapBytes();
-  const members = new SortedSet([], new Writing(() => DOT));
+  const members = new SortedSet([], new ElementLog(() => DOT));
   for (let index = 0; index < count; index++) {
     const name = `member:${index}`;
     members.take(new Map([[name, { name, value: Buffer.alloc(8), dot: DOT, expiryMs: 0 }]]));

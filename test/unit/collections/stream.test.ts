@@ -1,9 +1,9 @@
 /** Streams whose elements have rows of their own, which arrive at a node one by one. */
 import test from 'ava';
 import fc from 'fast-check';
+import { ElementLog } from '../../../cluster/collections/element-log.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import type { Element } from '../../../cluster/version/collection.js';
-import { Writing } from '../../../server/collections/key-type.js';
 import { Stream } from '../../../server/collections/stream.js';
 import type { Group } from '../../../server/collections/stream-group.js';
 import { idOf } from '../../../server/collections/stream-id.js';
@@ -14,7 +14,7 @@ let counter = 1_000;
 
 /** A stream as a node has it that has received these elements. */
 function opened(elements: readonly Element[], actor: string): Stream {
-  return new Stream(elements, new Writing(() => ({ actor: actor.repeat(16) as ActorId, counter: counter++ })));
+  return new Stream(elements, new ElementLog(() => ({ actor: actor.repeat(16) as ActorId, counter: counter++ })));
 }
 
 function id(ms: number): string {
@@ -104,7 +104,7 @@ test('a stream that gets its elements some at a time, or as others write them, i
   });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 50 }), fc.integer({ min: 1, max: 7 }), (steps, most) => {
-      const writing = new Writing(() => ({ actor: '1'.repeat(16) as ActorId, counter: counter++ }));
+      const writing = new ElementLog(() => ({ actor: '1'.repeat(16) as ActorId, counter: counter++ }));
       const stream = new Stream([], writing);
       const follower = opened([], '2');
       let ms = 1;

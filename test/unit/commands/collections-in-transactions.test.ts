@@ -4,8 +4,7 @@
  */
 
 import test from 'ava';
-import { ElementRuns } from '../../../cluster/coordinator/collections/element-runs.js';
-import { LentCollection } from '../../../cluster/coordinator/collections/lent-collection.js';
+import { ElementRuns } from '../../../cluster/collections/element-runs.js';
 import { newestKind } from '../../../cluster/version/encoded.js';
 import { LARGE } from '../../../cluster/version/kinds.js';
 import { waitUntil } from '../../../scripts/processes/wait.js';

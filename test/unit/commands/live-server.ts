@@ -16,9 +16,8 @@ import { freePorts } from '../../../scripts/processes/ports.js';
 import { pause } from '../../../scripts/processes/wait.js';
 import { AccessControl } from '../../../server/acl/access-control.js';
 import { CommandTable } from '../../../server/catalogue/command-table.js';
-import { openKeysWith } from '../../../server/collections/key-function.js';
+import { commandSetOf } from '../../../server/collections/key-function.js';
 import { answerStatus } from '../../../server/commands/dynamo/dynamo-status.js';
-import { receiveScripts } from '../../../server/commands/scripting/sent-scripts.js';
 import { commandRows, keyFunctions } from '../../../server/commands/table.js';
 import { completeConfig } from '../../../server/config/config.js';
 import { Settings } from '../../../server/config/settings.js';
@@ -106,7 +105,7 @@ export class LiveServer {
     const node = await ClusterNode.open(machine, faults?.store(store) ?? store, {
       membership,
       ...settingsOfNode(config),
-      openWith: openKeysWith(keyFunctions),
+      commands: commandSetOf(keyFunctions),
       ...sizes,
       secret: 'a secret of this test',
       listen: given.peerPort === undefined ? undefined : { host: '127.0.0.1', port: config.peerPort },

@@ -1,7 +1,6 @@
-import type { QueuedChange } from '../../../cluster/coordinator/leading/key-lines.js';
-import type { KnowsLeads } from '../../../cluster/coordinator/leading/knows-leads.js';
 import type { Placement } from '../../../cluster/placement/placement.js';
 import { firstReachable, type Target } from '../../../cluster/placement/target.js';
+import type { KnowsLeads } from '../../../cluster/quorum/eligibility/knows-leads.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 
 /** The first primary that can be reached leads, as all nodes know at once. The node under test steps back for good. */

@@ -1,17 +1,17 @@
 import test from 'ava';
+import { PUT_LEADER_INELIGIBLE, PUT_STORED, PUT_STORED_WITH_MORE } from '../../../cluster/quorum/put-status.js';
+import { BUFFER, FSYNC, LOG } from '../../../cluster/replica/replica.js';
+import type { NodeId } from '../../../cluster/ring/ring.js';
 import {
   appendRequest,
   decodeReply,
   encodeRequest,
   type ForwardedRequest,
-} from '../../../cluster/coordinator/asking/forwarded.js';
-import { bitfieldChange } from '../../../cluster/coordinator/changes/bitfield.js';
-import { appendChange, setBitChange, setRangeChange } from '../../../cluster/coordinator/changes/string-operations.js';
-import { InboundRequests } from '../../../cluster/coordinator/inbound-requests.js';
-import { answerKeyCount } from '../../../cluster/coordinator/key-count.js';
-import { PUT_LEADER_INELIGIBLE, PUT_STORED, PUT_STORED_WITH_MORE } from '../../../cluster/quorum/put-status.js';
-import { BUFFER, FSYNC, LOG } from '../../../cluster/replica/replica.js';
-import type { NodeId } from '../../../cluster/ring/ring.js';
+} from '../../../cluster/routing/forwarded.js';
+import { InboundRequests } from '../../../cluster/routing/inbound-requests.js';
+import { answerKeyCount } from '../../../cluster/routing/key-count.js';
+import { bitfieldChange } from '../../../cluster/updates/bitfield.js';
+import { appendChange, setBitChange, setRangeChange } from '../../../cluster/updates/string-operations.js';
 import { clockEntries, highestCounter, versionFingerprint } from '../../../cluster/version/encoded.js';
 import { COUNTER_MAX } from '../../../cluster/version/hybrid-clock.js';
 import { readU64 } from '../../../cluster/version/words.js';

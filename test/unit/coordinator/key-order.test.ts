@@ -1,5 +1,5 @@
 import test from 'ava';
-import { KeyOrder } from '../../../cluster/coordinator/key-order.js';
+import { KeyOrder } from '../../../cluster/executor/key-order.js';
 
 /** Operations on keys, as a session does them: some hold the key until they end. */
 class Operations {

@@ -1,10 +1,10 @@
 /** A listener on 127.0.0.1 whose commands a test answers itself, with a clock and periodic timers that it moves. */
 import net from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Session } from '../../../cluster/coordinator/asking/session.js';
 import type { LogFields } from '../../../cluster/ports/log.js';
 import { NodeTimers } from '../../../cluster/ports/node-timers.js';
 import type { Timer } from '../../../cluster/ports/timers.js';
+import { Session } from '../../../cluster/routing/session.js';
 import { Login } from '../../../server/acl/login.js';
 import { User } from '../../../server/acl/user.js';
 import { CommandTable } from '../../../server/catalogue/command-table.js';

@@ -5,7 +5,7 @@
  */
 
 import test from 'ava';
-import { acceptsForwarded, coordinate } from '../../../cluster/coordinator/coordinate.js';
+import { acceptsForwarded, coordinate } from '../../../cluster/routing/serve.js';
 import { addressAt } from '../address-at.js';
 import {
   actorNamed,

@@ -1,7 +1,7 @@
 import test from 'ava';
-import { decodeRequest, encodeReply } from '../../../cluster/coordinator/asking/forwarded.js';
 import type { KeyspaceRow } from '../../../cluster/keyspaces/keyspaces.js';
 import { BUFFER, type Durability, FSYNC, LOG } from '../../../cluster/replica/replica.js';
+import { decodeRequest, encodeReply } from '../../../cluster/routing/forwarded.js';
 import { dataKey, STORAGE_KIND } from '../../../cluster/storage/layout.js';
 import { decodeObject } from '../../../cluster/version/codec.js';
 import { addressAt } from '../address-at.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { ClientPut } from '../../../cluster/coordinator/keys.js';
+import type { ClientPut } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import { replicate } from '../../../cluster/quorum/replicate.js';
 import type { RowPut } from '../../../cluster/quorum/row-put.js';

@@ -1,7 +1,6 @@
 /** A stream that Redis 8.8.0 has dumped, with what its producers have named and what its consumers have given back. */
 import test from 'ava';
 import type { ActorId } from '../../../cluster/version/actor.js';
-import { Writing } from '../../../server/collections/key-type.js';
 import { Stream } from '../../../server/collections/stream.js';
 import { idText } from '../../../server/collections/stream-id.js';
 import { dumped, restored } from '../../../server/rdb/value-payload.js';

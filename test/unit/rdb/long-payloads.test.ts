@@ -1,9 +1,10 @@
 /** Long collections become payloads, and come back, in many steps. */
 import test from 'ava';
+import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/version/collection.js';
 import { newElement } from '../../../server/collections/new-element.js';
 import { idOf } from '../../../server/collections/stream-id.js';
-import { ITEMS_A_STEP, type Work } from '../../../server/collections/work.js';
+import { ITEMS_A_STEP } from '../../../server/collections/work.js';
 import { elementsPayload, streamPayload } from '../../../server/rdb/collection-payload.js';
 import { restoring } from '../../../server/rdb/restored-value.js';
 import { streamOf } from '../../../server/rdb/stream-value.js';

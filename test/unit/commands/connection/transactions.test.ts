@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
-import type { Keys } from '../../../../cluster/coordinator/keys.js';
+import type { Keys } from '../../../../cluster/executor/keys.js';
 import { bulk, bulks, LiveServer, type RawClient } from '../live-server.js';
 
 const ACCOUNTS = ['a', 'b', 'c', 'd', 'e', 'f'];

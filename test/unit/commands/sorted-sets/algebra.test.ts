@@ -1,5 +1,6 @@
 import test from 'ava';
-import { ITEMS_A_STEP, type Work } from '../../../../server/collections/work.js';
+import type { Work } from '../../../../cluster/collections/key-command.js';
+import { ITEMS_A_STEP } from '../../../../server/collections/work.js';
 import {
   AGGREGATES,
   difference,

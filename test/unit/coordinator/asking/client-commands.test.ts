@@ -1,9 +1,9 @@
 import test from 'ava';
-import { decodeRequest, encodeReply } from '../../../../cluster/coordinator/asking/forwarded.js';
-import { commandsOf, encodeAnswers } from '../../../../cluster/coordinator/changes/command.js';
-import { ASK_AGAIN_MS } from '../../../../cluster/coordinator/collections/limits.js';
-import type { LongRead } from '../../../../cluster/coordinator/keys.js';
+import type { LongRead } from '../../../../cluster/executor/keys.js';
 import type { Failure } from '../../../../cluster/failure.js';
+import { commandsOf, encodeAnswers } from '../../../../cluster/routing/command-list.js';
+import { decodeRequest, encodeReply } from '../../../../cluster/routing/forwarded.js';
+import { ASK_AGAIN_MS } from '../../../../cluster/tracking/limits.js';
 import { addressAt } from '../../address-at.js';
 import { PARTITIONS } from '../../replica/opened-replica.js';
 import { partitionOfSlot, RUN_AGAIN_MS, ScriptedNode, SLOT_OF_OTHERS } from '../scripted-node.js';

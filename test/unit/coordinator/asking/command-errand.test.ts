@@ -1,8 +1,7 @@
 import test from 'ava';
-import { decodeRequest, encodeReply } from '../../../../cluster/coordinator/asking/forwarded.js';
-import { commandsOf, encodeAnswers } from '../../../../cluster/coordinator/changes/command.js';
-import { BATCHES_UNDER_WAY_MAX, COMMANDS_A_TURN_MAX } from '../../../../cluster/coordinator/collections/limits.js';
-import type { LongRead } from '../../../../cluster/coordinator/keys.js';
+import type { LongRead } from '../../../../cluster/executor/keys.js';
+import { commandsOf, encodeAnswers } from '../../../../cluster/routing/command-list.js';
+import { decodeRequest, encodeReply } from '../../../../cluster/routing/forwarded.js';
 import { addressAt } from '../../address-at.js';
 import { PARTITIONS } from '../../replica/opened-replica.js';
 import { partitionOfSlot, ScriptedNode, SLOT_OF_PEER } from '../scripted-node.js';

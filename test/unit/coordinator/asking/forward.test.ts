@@ -1,9 +1,8 @@
 import test from 'ava';
-import { decodeRequest, encodeReply, type ForwardedRequest } from '../../../../cluster/coordinator/asking/forwarded.js';
-import { Session } from '../../../../cluster/coordinator/asking/session.js';
-import type { Change } from '../../../../cluster/coordinator/changes/change.js';
-import { HOPELESS_MS, LEAD_LOOK_MS } from '../../../../cluster/coordinator/leading/limits.js';
-import { RUNS_MAX } from '../../../../cluster/coordinator/limits.js';
+import { decodeRequest, encodeReply, type ForwardedRequest } from '../../../../cluster/routing/forwarded.js';
+import { HOPELESS_MS, RUNS_MAX } from '../../../../cluster/routing/limits.js';
+import { Session } from '../../../../cluster/routing/session.js';
+import type { Change } from '../../../../cluster/updates/change.js';
 import { encodeCounter } from '../../../../cluster/version/counter.js';
 import { clockEntries } from '../../../../cluster/version/encoded.js';
 import { COUNTER } from '../../../../cluster/version/kinds.js';

@@ -1,18 +1,14 @@
 /** The bytes of forwarded requests. They never change. */
 import test from 'ava';
-import {
-  decodeRequest,
-  encodeRequest,
-  type ForwardedRequest,
-} from '../../../../cluster/coordinator/asking/forwarded.js';
-import { bitfieldChange } from '../../../../cluster/coordinator/changes/bitfield.js';
-import type { Change } from '../../../../cluster/coordinator/changes/change.js';
+import { decodeRequest, encodeRequest, type ForwardedRequest } from '../../../../cluster/routing/forwarded.js';
+import { bitfieldChange } from '../../../../cluster/updates/bitfield.js';
+import type { Change } from '../../../../cluster/updates/change.js';
 import {
   appendChange,
   GETDEL_CHANGE,
   setBitChange,
   setRangeChange,
-} from '../../../../cluster/coordinator/changes/string-operations.js';
+} from '../../../../cluster/updates/string-operations.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';
 import { decodeObject, encodeObject } from '../../../../cluster/version/codec.js';
 import { encodeCounter } from '../../../../cluster/version/counter.js';

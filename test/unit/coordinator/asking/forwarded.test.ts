@@ -1,5 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
+import type { Failure } from '../../../../cluster/failure.js';
+import { SLOT_COUNT } from '../../../../cluster/ring/slots.js';
 import {
   decodeReply,
   decodeRequest,
@@ -7,20 +9,18 @@ import {
   encodeRequest,
   type ForwardedReply,
   type ForwardedRequest,
-} from '../../../../cluster/coordinator/asking/forwarded.js';
-import { type BitfieldStep, bitfieldChange } from '../../../../cluster/coordinator/changes/bitfield.js';
-import type { Change } from '../../../../cluster/coordinator/changes/change.js';
-import { COMPARISONS, type Comparison } from '../../../../cluster/coordinator/changes/comparison.js';
-import type { Operate } from '../../../../cluster/coordinator/changes/operation.js';
+} from '../../../../cluster/routing/forwarded.js';
+import { type BitfieldStep, bitfieldChange } from '../../../../cluster/updates/bitfield.js';
+import type { Change } from '../../../../cluster/updates/change.js';
+import { COMPARISONS, type Comparison } from '../../../../cluster/updates/comparison.js';
+import type { Operate } from '../../../../cluster/updates/operation.js';
 import {
   appendChange,
   deleteIfChange,
   GETDEL_CHANGE,
   setBitChange,
   setRangeChange,
-} from '../../../../cluster/coordinator/changes/string-operations.js';
-import type { Failure } from '../../../../cluster/failure.js';
-import { SLOT_COUNT } from '../../../../cluster/ring/slots.js';
+} from '../../../../cluster/updates/string-operations.js';
 import { CLOCK_ENTRY_BYTES, encodeClock, encodeObject, objectFault } from '../../../../cluster/version/codec.js';
 import type { VersionedObject } from '../../../../cluster/version/object.js';
 import { FieldWriter, MalformedFields } from '../../../../cluster/wire/byte-fields.js';

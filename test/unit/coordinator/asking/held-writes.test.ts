@@ -1,10 +1,10 @@
 import test from 'ava';
-import { type HeldWait, heldWrites } from '../../../../cluster/coordinator/asking/held-writes.js';
-import { LastWrites } from '../../../../cluster/coordinator/asking/last-writes.js';
-import { encodeSummary } from '../../../../cluster/coordinator/collections/summary-message.js';
-import { LAST_WRITES_MAX } from '../../../../cluster/coordinator/limits.js';
+import { encodeSummary } from '../../../../cluster/collections/summary-message.js';
 import { BUFFER } from '../../../../cluster/replica/replica.js';
 import { slotOf } from '../../../../cluster/ring/slots.js';
+import { type HeldWait, heldWrites } from '../../../../cluster/routing/held-writes.js';
+import { LastWrites } from '../../../../cluster/routing/last-writes.js';
+import { LAST_WRITES_MAX } from '../../../../cluster/routing/limits.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';
 import { encodeObject } from '../../../../cluster/version/codec.js';
 import { LARGE } from '../../../../cluster/version/kinds.js';

@@ -1,9 +1,9 @@
 import test from 'ava';
-import { decodeRequest, encodeReply } from '../../../../cluster/coordinator/asking/forwarded.js';
-import type { Change } from '../../../../cluster/coordinator/changes/change.js';
-import { appendChange } from '../../../../cluster/coordinator/changes/string-operations.js';
-import { FRAME_BYTES_FULL, FRAME_ERRANDS_MAX } from '../../../../cluster/coordinator/limits.js';
 import type { Slot } from '../../../../cluster/ring/slots.js';
+import { decodeRequest, encodeReply } from '../../../../cluster/routing/forwarded.js';
+import { FRAME_BYTES_FULL } from '../../../../cluster/routing/limits.js';
+import type { Change } from '../../../../cluster/updates/change.js';
+import { appendChange } from '../../../../cluster/updates/string-operations.js';
 import { encodeObject, type ObjectBytes } from '../../../../cluster/version/codec.js';
 import { encodeCounter, increment } from '../../../../cluster/version/counter.js';
 import { startingAt } from '../../../../cluster/version/counter-fold.js';

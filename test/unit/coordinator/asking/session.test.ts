@@ -1,8 +1,8 @@
 import test from 'ava';
-import { decodeRequest, encodeReply, type ForwardedReply } from '../../../../cluster/coordinator/asking/forwarded.js';
-import type { Change } from '../../../../cluster/coordinator/changes/change.js';
-import type { Keys } from '../../../../cluster/coordinator/keys.js';
-import type { WantedKey } from '../../../../cluster/coordinator/transaction/taken.js';
+import type { WantedKey } from '../../../../cluster/executor/job.js';
+import type { Keys } from '../../../../cluster/executor/keys.js';
+import { decodeRequest, encodeReply, type ForwardedReply } from '../../../../cluster/routing/forwarded.js';
+import type { Change } from '../../../../cluster/updates/change.js';
 import { decodeObject } from '../../../../cluster/version/codec.js';
 import { COUNTER_MAX } from '../../../../cluster/version/hybrid-clock.js';
 import { addressAt } from '../../address-at.js';

@@ -1,8 +1,7 @@
 import test from 'ava';
-import { decodeRequest, encodeReply } from '../../../../cluster/coordinator/asking/forwarded.js';
-import type { Change } from '../../../../cluster/coordinator/changes/change.js';
-import { LEAD_LOOK_MS, LEAD_MS_MAX } from '../../../../cluster/coordinator/leading/limits.js';
-import { ROUNDS_MAX } from '../../../../cluster/coordinator/limits.js';
+import { decodeRequest, encodeReply } from '../../../../cluster/routing/forwarded.js';
+import { ROUNDS_MAX } from '../../../../cluster/routing/limits.js';
+import type { Change } from '../../../../cluster/updates/change.js';
 import { PARTITIONS } from '../../replica/opened-replica.js';
 import type { SentBody } from '../fake-peer.js';
 import {

@@ -7,7 +7,7 @@ import {
   bytesNeeded,
   decodeBitfieldAnswer,
   readField,
-} from '../../../../cluster/coordinator/changes/bitfield.js';
+} from '../../../../cluster/updates/bitfield.js';
 
 const fields: fc.Arbitrary<BitField> = fc
   .boolean()

@@ -1,17 +1,13 @@
 import test from 'ava';
-import { bitfieldChange } from '../../../../cluster/coordinator/changes/bitfield.js';
-import {
-  applyAgain as applyAgainSince,
-  applyChange,
-  type Change,
-} from '../../../../cluster/coordinator/changes/change.js';
-import type { Applying } from '../../../../cluster/coordinator/changes/held.js';
+import { bitfieldChange } from '../../../../cluster/updates/bitfield.js';
+import { applyAgain as applyAgainSince, applyChange, type Change } from '../../../../cluster/updates/change.js';
+import type { Applying } from '../../../../cluster/updates/held.js';
 import {
   appendChange,
   GETDEL_CHANGE,
   setBitChange,
   setRangeChange,
-} from '../../../../cluster/coordinator/changes/string-operations.js';
+} from '../../../../cluster/updates/string-operations.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';
 import { NEVER_WRITTEN } from '../../../../cluster/version/counter.js';
 import type { Written } from '../../../../cluster/version/encoded.js';

@@ -1,14 +1,14 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { applyChange, type Change } from '../../../../cluster/coordinator/changes/change.js';
+import { applyChange, type Change } from '../../../../cluster/updates/change.js';
 import {
   EXPIRE_IF_GREATER,
   EXPIRE_IF_LESS,
   EXPIRE_IF_NONE,
   EXPIRE_IF_SOME,
-} from '../../../../cluster/coordinator/changes/expire.js';
-import type { Applying } from '../../../../cluster/coordinator/changes/held.js';
-import { appendChange, GETDEL_CHANGE } from '../../../../cluster/coordinator/changes/string-operations.js';
+} from '../../../../cluster/updates/expire.js';
+import type { Applying } from '../../../../cluster/updates/held.js';
+import { appendChange, GETDEL_CHANGE } from '../../../../cluster/updates/string-operations.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';
 import { encodeObject, type ObjectBytes } from '../../../../cluster/version/codec.js';
 import { NEVER_WRITTEN } from '../../../../cluster/version/counter.js';

@@ -1,9 +1,8 @@
 /** Changes that compute, where nodes go away meanwhile: none of them is done twice. */
 
 import test from 'ava';
-import { decodeRequest, encodeReply } from '../../../../cluster/coordinator/asking/forwarded.js';
-import { appendChange, GETDEL_CHANGE } from '../../../../cluster/coordinator/changes/string-operations.js';
-import { LEAD_LOOK_MS } from '../../../../cluster/coordinator/leading/limits.js';
+import { decodeRequest, encodeReply } from '../../../../cluster/routing/forwarded.js';
+import { appendChange, GETDEL_CHANGE } from '../../../../cluster/updates/string-operations.js';
 import { PARTITIONS } from '../../replica/opened-replica.js';
 import {
   actorNamed,

@@ -1,9 +1,9 @@
 import test from 'ava';
-import type { Change } from '../../../../cluster/coordinator/changes/change.js';
-import { IncrementSum } from '../../../../cluster/coordinator/changes/increment-sum.js';
-import { INCREMENTS_SUMMED_MAX } from '../../../../cluster/coordinator/limits.js';
 import type { Failure } from '../../../../cluster/failure.js';
 import { NO_ADDRESS } from '../../../../cluster/ring/address.js';
+import { IncrementSum } from '../../../../cluster/routing/increment-sum.js';
+import { INCREMENTS_SUMMED_MAX } from '../../../../cluster/routing/limits.js';
+import type { Change } from '../../../../cluster/updates/change.js';
 
 function by(units: bigint, isFloat = false): Change & { kind: 'increment' } {
   return { kind: 'increment', by: { units, scale: 0 }, isFloat };

@@ -1,9 +1,9 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { applyChange, type Change } from '../../../../cluster/coordinator/changes/change.js';
-import type { Applying } from '../../../../cluster/coordinator/changes/held.js';
-import { incrementWithin } from '../../../../cluster/coordinator/changes/increment-within.js';
-import { appendChange } from '../../../../cluster/coordinator/changes/string-operations.js';
+import { applyChange, type Change } from '../../../../cluster/updates/change.js';
+import type { Applying } from '../../../../cluster/updates/held.js';
+import { incrementWithin } from '../../../../cluster/updates/increment-within.js';
+import { appendChange } from '../../../../cluster/updates/string-operations.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';
 import { decodeObject, encodeObject, objectFault } from '../../../../cluster/version/codec.js';
 import { encodeCounter, epochOfFlush, NEVER_WRITTEN, TOTALS_MAX } from '../../../../cluster/version/counter.js';

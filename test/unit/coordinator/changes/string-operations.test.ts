@@ -1,13 +1,13 @@
 import test from 'ava';
 import fc from 'fast-check';
-import type { Operate } from '../../../../cluster/coordinator/changes/operation.js';
-import { OPERATE } from '../../../../cluster/coordinator/changes/operations.js';
+import type { Operate } from '../../../../cluster/updates/operation.js';
+import { OPERATE } from '../../../../cluster/updates/operations.js';
 import {
   appendChange,
   GETDEL_CHANGE,
   setBitChange,
   setRangeChange,
-} from '../../../../cluster/coordinator/changes/string-operations.js';
+} from '../../../../cluster/updates/string-operations.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';
 import { NEVER_WRITTEN } from '../../../../cluster/version/counter.js';
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Agreement } from '../../../../cluster/coordinator/collections/agreement.js';
+import { Agreement } from '../../../../cluster/collections/agreement.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';
 import { encodeObject } from '../../../../cluster/version/codec.js';
 import { addressAt } from '../../address-at.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { ElementExpiries } from '../../../../cluster/coordinator/collections/element-expiries.js';
+import { ElementExpiries } from '../../../../cluster/collections/element-expiries.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';
 import type { Element } from '../../../../cluster/version/collection.js';
 import { Prng } from '../../../simulation/prng.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { elementsIn, rowsOf } from '../../../../cluster/coordinator/collections/element-rows.js';
+import { elementsIn } from '../../../../cluster/collections/element-rows.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';
 import { encodeObject } from '../../../../cluster/version/codec.js';
 import type { Element } from '../../../../cluster/version/collection.js';

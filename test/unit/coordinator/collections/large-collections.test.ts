@@ -1,14 +1,14 @@
 import test from 'ava';
-import { LargeCollections } from '../../../../cluster/coordinator/collections/large-collections.js';
-import { GIVEN_AT_ONCE, OPENED_AT_ONCE } from '../../../../cluster/coordinator/collections/limits.js';
-import type { KeyHeld, OpenWith } from '../../../../cluster/ports/commands.js';
+import type { KeyHeld } from '../../../../cluster/collections/data-type.js';
+import { LargeCollections } from '../../../../cluster/collections/large-collections.js';
+import { GIVEN_AT_ONCE, OPENED_AT_ONCE } from '../../../../cluster/collections/limits.js';
 import { BUFFER } from '../../../../cluster/replica/replica.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';
 import { encodeObject } from '../../../../cluster/version/codec.js';
 import { type CollectionType, encodeCollection } from '../../../../cluster/version/collection.js';
 import { COLLECTION, LARGE } from '../../../../cluster/version/kinds.js';
 import { encodeHead } from '../../../../cluster/version/large-collection.js';
-import { encodeRequest, openKeysWith } from '../../../../server/collections/key-function.js';
+import { commandSetOf, encodeRequest } from '../../../../server/collections/key-function.js';
 import { keyFunctions } from '../../../../server/commands/table.js';
 import { addressAt } from '../../address-at.js';
 import { ScriptedNode } from '../scripted-node.js';
@@ -36,7 +36,7 @@ for (const { type, value, length, perRow } of KINDS) {
     let turn = 0;
     const openWith: OpenWith = (held) => {
       t.deepEqual(held.elements, []);
-      const key = openKeysWith(keyFunctions)(held);
+      const key = commandSetOf(keyFunctions)(held);
       const take = key.take.bind(key);
       key.take = (changes) => {
         turns.push(turn);
@@ -78,7 +78,7 @@ for (const { type, value, length, perRow } of KINDS) {
     t.true(turns.length > 2);
     t.is(new Set(turns).size, turns.length);
     // Where a request names elements, only these are read.
-    const opening = openKeysWith(keyFunctions);
+    const opening = commandSetOf(keyFunctions);
     const few: (readonly [elements: number, others: number])[] = [];
     const openNamed = Object.assign(
       (part: KeyHeld) => {

@@ -1,7 +1,7 @@
 import test from 'ava';
-import { decodeReply, type ForwardedReply } from '../../../../cluster/coordinator/asking/forwarded.js';
-import { comeLater, LongAnswers } from '../../../../cluster/coordinator/collections/long-answers.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
+import { decodeReply, type ForwardedReply } from '../../../../cluster/routing/forwarded.js';
+import { comeLater, LongAnswers } from '../../../../cluster/routing/long-answers.js';
 
 const timers = {
   after: () => ({ stop: () => undefined }),

@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { SORTED_AT_ONCE } from '../../../../cluster/coordinator/collections/limits.js';
-import { inOrderOfRows } from '../../../../cluster/coordinator/collections/row-order.js';
+import { SORTED_AT_ONCE } from '../../../../cluster/collections/limits.js';
+import { inOrderOfRows } from '../../../../cluster/collections/row-order.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';
 import { byMode } from '../../../run-mode.js';
 

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { decodeTaken, encodeTaken } from '../../../../cluster/compat/lock-messages.js';
 import {
   decodeClock,
   decodeNamed,
@@ -9,8 +10,7 @@ import {
   encodeRange,
   encodeRowsQuestion,
   type RowsQuestion,
-} from '../../../../cluster/coordinator/collections/rows-message.js';
-import { decodeTaken, encodeTaken } from '../../../../cluster/coordinator/transaction/message.js';
+} from '../../../../cluster/compat/rows-message.js';
 import { Address } from '../../../../cluster/ring/address.js';
 import type { Partition } from '../../../../cluster/ring/slots.js';
 import type { ActorId } from '../../../../cluster/version/actor.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import { without } from '../../../../cluster/coordinator/collections/rows-over.js';
+import { without } from '../../../../cluster/collections/rows-over.js';
 import { isLiveRecord } from '../../../../cluster/memory/record.js';
 import { joinBytes } from '../../../../cluster/version/encoded.js';
 import type { Dot } from '../../../../cluster/version/object.js';

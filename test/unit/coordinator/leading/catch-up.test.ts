@@ -1,7 +1,7 @@
 import test from 'ava';
-import { CatchUp } from '../../../../cluster/coordinator/leading/catch-up.js';
-import { encodeOwed } from '../../../../cluster/coordinator/leading/leads-message.js';
-import { CATCH_UP_AGAIN_MS, COME_IN_MS } from '../../../../cluster/coordinator/leading/limits.js';
+import { CatchUp } from '../../../../cluster/quorum/eligibility/catch-up.js';
+import { encodeOwed } from '../../../../cluster/quorum/eligibility/leads-message.js';
+import { CATCH_UP_AGAIN_MS, COME_IN_MS } from '../../../../cluster/quorum/eligibility/limits.js';
 import { LeadingNode, W } from './leading-node.js';
 
 const NODES = 5;

@@ -1,10 +1,8 @@
 import test from 'ava';
-import { encodeReply } from '../../../../cluster/coordinator/asking/forwarded.js';
-import type { Change } from '../../../../cluster/coordinator/changes/change.js';
-import { appendChange } from '../../../../cluster/coordinator/changes/string-operations.js';
-import { AskedChange } from '../../../../cluster/coordinator/leading/asked.js';
-import { KeyLines } from '../../../../cluster/coordinator/leading/key-lines.js';
 import { PUT_LEADER_INELIGIBLE } from '../../../../cluster/quorum/put-status.js';
+import { encodeReply } from '../../../../cluster/routing/forwarded.js';
+import type { Change } from '../../../../cluster/updates/change.js';
+import { appendChange } from '../../../../cluster/updates/string-operations.js';
 import { decodeObject } from '../../../../cluster/version/codec.js';
 import { AS_LEAD } from '../../../../cluster/wire/limits.js';
 import { addressAt } from '../../address-at.js';

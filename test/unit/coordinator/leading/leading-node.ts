@@ -1,15 +1,14 @@
-import { KeyLines, type QueuedChange } from '../../../../cluster/coordinator/leading/key-lines.js';
-import { type KnownMembers, Leads } from '../../../../cluster/coordinator/leading/leads.js';
+import type { Placement } from '../../../../cluster/placement/placement.js';
+import { Routes } from '../../../../cluster/placement/routes.js';
+import type { Target } from '../../../../cluster/placement/target.js';
+import { type KnownMembers, Leads } from '../../../../cluster/quorum/eligibility/leads.js';
 import {
   encodeNote,
   encodeOwed,
   type LeadsMessage,
   readLeadsMessage,
-} from '../../../../cluster/coordinator/leading/leads-message.js';
-import { Standings } from '../../../../cluster/coordinator/leading/standings.js';
-import type { Placement } from '../../../../cluster/placement/placement.js';
-import { Routes } from '../../../../cluster/placement/routes.js';
-import type { Target } from '../../../../cluster/placement/target.js';
+} from '../../../../cluster/quorum/eligibility/leads-message.js';
+import { Standings } from '../../../../cluster/quorum/eligibility/standings.js';
 import { WritesInFlight } from '../../../../cluster/quorum/writes-in-flight.js';
 import { Address } from '../../../../cluster/ring/address.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';

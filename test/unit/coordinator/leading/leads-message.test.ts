@@ -6,8 +6,8 @@ import {
   encodeOwed,
   encodeReach,
   readLeadsMessage,
-} from '../../../../cluster/coordinator/leading/leads-message.js';
-import { Standings } from '../../../../cluster/coordinator/leading/standings.js';
+} from '../../../../cluster/quorum/eligibility/leads-message.js';
+import { Standings } from '../../../../cluster/quorum/eligibility/standings.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import { MalformedFields } from '../../../../cluster/wire/byte-fields.js';
 

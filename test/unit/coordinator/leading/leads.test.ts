@@ -4,7 +4,7 @@ import {
   HAND_OVER_MS_MAX,
   LOST_AGAIN_MS,
   TELL_AGAIN_MS,
-} from '../../../../cluster/coordinator/leading/limits.js';
+} from '../../../../cluster/quorum/eligibility/limits.js';
 import { NOTICE_MS } from '../../../../cluster/wire/limits.js';
 import { SLOT_OF_OWN, SLOT_OF_PEER } from '../scripted-node.js';
 import { LeadingNode, noteOf } from './leading-node.js';

@@ -1,6 +1,4 @@
 import test from 'ava';
-import { AskedCommands } from '../../../../cluster/coordinator/leading/asked.js';
-import { mayBeTakenBack } from '../../../../cluster/coordinator/leading/taken-back.js';
 import { actorNamed, objectWith, ScriptedNode } from '../scripted-node.js';
 
 test('commands on a key that was deleted or has expired need no read before the write, on a string they do', async (t) => {

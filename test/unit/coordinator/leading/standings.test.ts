@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { readStandings, type Standing, Standings } from '../../../../cluster/coordinator/leading/standings.js';
+import { readStandings, type Standing, Standings } from '../../../../cluster/quorum/eligibility/standings.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import { FieldReader, FieldWriter } from '../../../../cluster/wire/byte-fields.js';
 

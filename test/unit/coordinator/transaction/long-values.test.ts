@@ -1,7 +1,6 @@
 import test from 'ava';
-import { answerSummaries } from '../../../../cluster/coordinator/collections/answer-summaries.js';
-import type { Keys } from '../../../../cluster/coordinator/keys.js';
-import { answerTransaction } from '../../../../cluster/coordinator/transaction/answer.js';
+import { answerSummaries } from '../../../../cluster/collections/answer-summaries.js';
+import type { Keys } from '../../../../cluster/executor/keys.js';
 import { siblingsOffset, siblingValue } from '../../../../cluster/version/encoded.js';
 import { frameBytesMax } from '../../../../cluster/wire/limits.js';
 import { QUERY_KIND } from '../../../../cluster/wire/queries.js';

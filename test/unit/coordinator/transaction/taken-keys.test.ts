@@ -1,15 +1,8 @@
 import test from 'ava';
-import type { Change } from '../../../../cluster/coordinator/changes/change.js';
-import {
-  HOLD_AGAIN_MS,
-  LET_GO_AGAIN_MS,
-  LET_GO_MS,
-  TRANSACTION_MS_MAX,
-  WRITE_AGAIN_MS,
-} from '../../../../cluster/coordinator/transaction/limits.js';
-import type { HeldThere } from '../../../../cluster/coordinator/transaction/taken.js';
 import type { Failure } from '../../../../cluster/failure.js';
+import { WRITE_AGAIN_MS } from '../../../../cluster/quorum/limits.js';
 import { PUT_LEADER_INELIGIBLE } from '../../../../cluster/quorum/put-status.js';
+import type { Change } from '../../../../cluster/updates/change.js';
 import { joinBytes } from '../../../../cluster/version/encoded.js';
 import { AS_LEAD } from '../../../../cluster/wire/limits.js';
 import { addressAt } from '../../address-at.js';

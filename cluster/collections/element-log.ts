@@ -1,0 +1,109 @@
+/** HOT PATH. The writes to one live value since its last commit: the undo log, and the source of the rows to write. */
+
+import type { Element } from '../version/collection.js';
+import type { Dot } from '../version/object.js';
+import type { Sums } from '../version/sums.js';
+import type { ElementChanges } from './data-type.js';
+
+export interface DotSource {
+  nextDot(): Dot;
+}
+
+export const NO_DOTS: DotSource = {
+  nextDot() {
+    throw new Error('a value was written outside a job');
+  },
+};
+
+interface Entry {
+  readonly name: string;
+  readonly before: Element | undefined;
+  readonly after: Element | undefined;
+}
+
+export class ElementLog {
+  source: DotSource;
+  /** Whether written values are copied. A value that stays in memory must not keep the request's buffer alive. */
+  readonly copiesValues: boolean;
+  /** The dot of the latest write. */
+  lastDot: Dot | undefined;
+  /** Increases with every write and rollback. */
+  version = 0;
+  /** Flags that the running command sets for keyspace events. */
+  marks = 0;
+  /** Whether the running command has deleted an element. */
+  hasDeleted = false;
+  /** Whether an element with its own expiry was written. */
+  hasExpiries = false;
+  #dot: Dot | undefined;
+  #entries: Entry[] = [];
+
+  constructor(source: DotSource, copiesValues = false) {
+    this.source = source;
+    this.copiesValues = copiesValues;
+  }
+
+  /** The dot of the running command. */
+  get dot(): Dot {
+    if (this.#dot === undefined) this.lastDot = this.#dot = this.source.nextDot();
+    return this.#dot;
+  }
+
+  /** The number of writes, which is also a savepoint. */
+  get length(): number {
+    return this.#entries.length;
+  }
+
+  beginCommand(): void {
+    this.#dot = undefined;
+    this.marks = 0;
+    this.hasDeleted = false;
+  }
+
+  /** Logs a write, and returns the new element. `before` is the element that it replaces. */
+  element(name: string, given: Buffer, expiryMs = 0, sums?: Sums, before?: Element): Element {
+    const value = this.copiesValues && given.length > 0 ? Buffer.from(given) : given;
+    const { dot } = this;
+    const after: Element = sums === undefined ? { name, value, dot, expiryMs } : { name, value, dot, expiryMs, sums };
+    if (expiryMs !== 0) this.hasExpiries = true;
+    this.#append({ name, before, after });
+    return after;
+  }
+
+  deleted(before: Element): void {
+    this.lastDot = this.dot;
+    this.hasDeleted = true;
+    this.#append({ name: before.name, before, after: undefined });
+  }
+
+  /** Logs that the whole value is replaced, and returns the dot of that write. Only for types that are not kept decoded. */
+  replaced(): Dot {
+    this.#append({ name: '', before: undefined, after: undefined });
+    return this.dot;
+  }
+
+  /** Forgets the writes after the first `length`. Returns the earlier states of their elements. */
+  rollback(length: number): ElementChanges {
+    const restored = new Map<string, Element | undefined>();
+    for (const { name, before } of this.#entries.splice(length).reverse()) restored.set(name, before);
+    this.version++;
+    return restored;
+  }
+
+  /** The final state of each written element. Empties the log. */
+  drain(): ElementChanges {
+    const changes = new Map<string, Element | undefined>();
+    for (const { name, after } of this.#entries) changes.set(name, after);
+    this.clear();
+    return changes;
+  }
+
+  clear(): void {
+    this.#entries = [];
+  }
+
+  #append(entry: Entry): void {
+    this.#entries.push(entry);
+    this.version++;
+  }
+}

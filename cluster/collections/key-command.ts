@@ -1,0 +1,91 @@
+/** A command on one key, as the server hands it to the executor. */
+
+import assert from 'node:assert/strict';
+import type { CollectionType } from '../version/collection.js';
+import type { DataType, Side } from './data-type.js';
+import type { DotSource } from './element-log.js';
+import { LiveValue } from './live-value.js';
+
+/** Cursors of scans by name are at least this, and below twice as much. */
+export const NAME_CURSOR_MIN = 2 ** 48;
+
+export interface ScanAsked {
+  readonly cursor: number;
+  readonly count: number;
+}
+
+/** One step of a scan: the names from `from` up to `to`, and the cursor that follows. */
+export interface ScanStep {
+  readonly from: string;
+  readonly to: string | undefined;
+  readonly next: number;
+}
+
+/** Which part of a many-row collection must be in memory. */
+export type Need =
+  /** No element, but the clock of all rows. */
+  | { readonly kind: 'clock' }
+  /** These elements; with no names, the count. `isLookup`: it neither writes nor depends on the count. */
+  | { readonly kind: 'names'; readonly names: readonly string[]; readonly isLookup: boolean }
+  | ({ readonly kind: 'scan' } & ScanAsked)
+  /** A few elements, and an estimate of the count. */
+  | { readonly kind: 'sample' }
+  /** Any element. A list or a stream may have a gap. */
+  | { readonly kind: 'any' }
+  /** More elements at one side of the gap. */
+  | { readonly kind: 'gap'; readonly side: Side }
+  | { readonly kind: 'all' };
+
+/** A long computation. It yields now and then, so that other requests can run. */
+export type Work<T> = Generator<undefined, T, undefined>;
+
+/** Runs work to its end without pausing. */
+export function workNow<T>(work: Work<T>): T {
+  for (;;) {
+    const { done, value } = work.next();
+    if (done === true) return value;
+  }
+}
+
+export interface KeyContext extends DotSource {
+  readonly nowMs: number;
+  /** The position of the key's leader in the preference list. The leaders on two sides of a network partition differ in it. */
+  readonly place: number;
+  /** Whether the key holds a many-row collection. */
+  readonly isManyRows: boolean;
+}
+
+export interface KeyCommand {
+  /** The form in which it is forwarded. */
+  readonly bytes: Buffer;
+  readonly argumentCount: number;
+  /** Undefined: it takes whichever collection the key holds. */
+  readonly type: DataType | undefined;
+  /** Whether it only adds elements. It then merges with any state, and runs even without a read quorum. */
+  readonly merges: boolean;
+  /** Whether it may visit every element. */
+  readonly visitsAll: boolean;
+  need(): Need;
+  /** Returns the reply. A command that fails rolls back its writes. `live` is undefined if the key holds another type. */
+  run(live: LiveValue | undefined, key: KeyContext): Buffer | Work<Buffer>;
+}
+
+/** A command, or its `bytes`. */
+export type CommandRequest = KeyCommand | Buffer;
+
+export function requestBytes(request: CommandRequest): Buffer {
+  return 'bytes' in request ? request.bytes : request;
+}
+
+/** The server's commands and data types. */
+export interface CommandSet {
+  readonly types: ReadonlyMap<CollectionType | undefined, DataType>;
+  /** Throws `MalformedFields`. */
+  decode(bytes: Buffer): KeyCommand;
+}
+
+export function dataTypeOf({ types }: CommandSet, name: CollectionType): DataType {
+  const type = types.get(name);
+  assert(type !== undefined, `no data type is registered for ${name}`);
+  return type;
+}

@@ -1,0 +1,49 @@
+/** What the sweep (`element-sweep.ts`) makes of single rows. Pure. */
+
+import { isLiveRecord } from '../memory/record.js';
+import { type ActorId, actorBytes } from '../version/actor.js';
+import { decodeObject, encodeObject, type ObjectBytes } from '../version/codec.js';
+import { encodeReplacing, highestCounter, newestDot, newestKind, siblingCount } from '../version/encoded.js';
+import { HybridClock } from '../version/hybrid-clock.js';
+import { COLLECTION } from '../version/kinds.js';
+import { type Dot } from '../version/object.js';
+import { DELETED } from './element-rows.js';
+
+/**
+ * The actor of the tombstones that any node's sweep leaves. It writes nothing else, so a later dot of it takes the place of no element that the
+ * sweep has not seen. That is why a row need not be in memory, and may have changed since it was read.
+ */
+const SWEEPER = 'fffffffe00000000' as ActorId;
+const SWEEPER_BYTES = actorBytes(SWEEPER);
+
+/** A row without what is over. Undefined: nothing is. `mint` gives a counter above the one that it gets. */
+export function without(
+  isOver: (dot: Dot) => boolean,
+  object: ObjectBytes,
+  mint: (seen: number) => number,
+): ObjectBytes | undefined {
+  if (!isLiveRecord(object)) return undefined;
+  const deleted = (): ObjectBytes => encodeReplacing(object, SWEEPER_BYTES, mint(highestCounter(object)), DELETED);
+  if (siblingCount(object) === 1) return isOver(newestDot(object)) ? deleted() : undefined;
+  const { clock, siblings } = decodeObject(object);
+  const left = siblings.filter(({ dot }) => !isOver(dot));
+  if (left.length === siblings.length) return undefined;
+  return left.every(({ tombstone }) => tombstone) ? deleted() : encodeObject({ clock, siblings: left });
+}
+
+/** Whether the row says what has become of a large collection. No row, or a small collection, may be all that these replicas have heard. */
+export function isProof(head: ObjectBytes | null): boolean {
+  return head !== null && newestKind(head) !== COLLECTION;
+}
+
+/** The `mint` of `without`. Rows share a counter wherever it is high enough. */
+export function sweepCounters(hybridClock: HybridClock): (seen: number) => number {
+  let counter = hybridClock.next();
+  return (seen) => {
+    if (seen >= counter) {
+      hybridClock.observe(seen);
+      counter = hybridClock.next();
+    }
+    return counter;
+  };
+}

@@ -1,0 +1,209 @@
+/**
+ * The rows of a large collection for a transaction whose node is no replica: it asks the lead, which has given it the key, for those that it
+ * needs. If they change there meanwhile, or the lead goes away, the transaction begins anew.
+ */
+
+import assert from 'node:assert/strict';
+import type { Extent } from '../census/collections.js';
+import type { Summary } from '../census/tally.js';
+import { isSameSummary, summaryAt } from '../collections/agreement.js';
+import { OPENED_AT_ONCE } from '../collections/limits.js';
+import type { RowSource } from '../collections/row-source.js';
+import { LocalRows } from '../collections/row-source.js';
+import { LEADER_GONE } from '../executor/job.js';
+import type { LockDependencies, LockedKey, RowsAtLeader } from '../executor/lock-set.js';
+import type { Failure } from '../failure.js';
+import type { QuorumDependencies } from '../quorum/dependencies.js';
+import { askAnyway } from '../quorum/eligibility/relay.js';
+import { madeRow, type Policy, type RowPut } from '../quorum/row-put.js';
+import type { Element, ElementRange } from '../replica/elements.js';
+import { type Address, elementName } from '../ring/address.js';
+import type { ObjectBytes } from '../version/codec.js';
+import { objectLength } from '../version/encoded.js';
+import type { VersionVector } from '../version/object.js';
+import { readable } from '../wire/byte-fields.js';
+import type { Peer } from '../wire/peer.js';
+import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
+import { ASKED_AT_EACH_END, ASKED_BYTES, ASKED_KEPT_MAX, ASKED_TRIES_MAX } from './limits.js';
+import { encodeFailure, failureIn } from './lock-messages.js';
+import {
+  CHANGED,
+  decodeClock,
+  decodeNamed,
+  decodeRange,
+  decodeRowsQuestion,
+  encodeClock,
+  encodeNamed,
+  encodeRange,
+  encodeRowsQuestion,
+  type RowsQuestion,
+  WRITTEN,
+} from './rows-message.js';
+
+export class LeaderRows implements RowSource {
+  readonly isLocal = false;
+  readonly atEachEnd = ASKED_AT_EACH_END;
+  readonly wholeBelow = 2 * ASKED_AT_EACH_END;
+  /** By address name. */
+  readonly #known = new Map<string, ObjectBytes | null>();
+  readonly #owner: Address;
+  readonly #rows: RowsAtLeader | undefined;
+  /** The rows must still have this summary at every read. */
+  #summary: Summary | undefined;
+
+  constructor(
+    private readonly node: QuorumDependencies,
+    private readonly lead: Peer,
+    { address, atLead, summary }: LockedKey,
+  ) {
+    this.#owner = address;
+    this.#rows = atLead;
+    this.#summary = summary;
+  }
+
+  async read(whole: ElementRange): Promise<Element[] | Failure> {
+    const { node, lead } = this;
+    const [owner, summary] = [this.#owner, await this.#summaryNow()];
+    if (summary === undefined) return LEADER_GONE;
+    const all: Element[] = [];
+    for (let range = whole; ; ) {
+      const answer = await ask(node, lead, { kind: 'range', owner, summary, range }, decodeRange);
+      if ('code' in answer) return answer;
+      all.push(...answer.rows);
+      // Whoever changes one of them needs it again.
+      if (this.#known.size < ASKED_KEPT_MAX) {
+        for (const { name, object } of answer.rows) this.#known.set(owner.element(name).name, object);
+      }
+      const last = answer.rows.at(-1)?.name;
+      if (!answer.hasMore || last === undefined) return all;
+      range = { ...range, most: whole.most - all.length, ...(whole.isBack ? { to: last } : { from: `${last}\0` }) };
+    }
+  }
+
+  peek({ name }: Address): ObjectBytes | null | undefined {
+    return this.#known.get(name);
+  }
+
+  async load(rows: readonly Address[]): Promise<Failure | undefined> {
+    const { node, lead } = this;
+    const [owner, summary] = [this.#owner, await this.#summaryNow()];
+    if (summary === undefined) return LEADER_GONE;
+    const unknown = rows.filter(({ name }) => !this.#known.has(name));
+    for (let at = 0; at < unknown.length; ) {
+      const names = fitting(unknown.slice(at, at + OPENED_AT_ONCE).map(elementName), ({ length }) => length);
+      const objects = await ask(node, lead, { kind: 'named', owner, summary, names }, decodeNamed);
+      if ('code' in objects) return objects;
+      for (const object of objects.slice(0, names.length)) this.#known.set(unknown[at++].name, object);
+    }
+    return undefined;
+  }
+
+  extent(): Extent | undefined {
+    return this.#rows?.extent;
+  }
+
+  clock(): VersionVector {
+    return this.#rows?.clock ?? new Map();
+  }
+
+  seen(): Promise<VersionVector | Failure> {
+    return ask(this.node, this.lead, { kind: 'seen', owner: this.#owner }, decodeClock);
+  }
+
+  async put(puts: readonly RowPut[], loose: Policy['loose']): Promise<Failure | undefined> {
+    const all = puts.map(({ address, made }) => {
+      assert(made !== undefined, 'a row of a new collection is not final');
+      return { name: elementName(address), object: made };
+    });
+    for (let at = 0; at < all.length; ) {
+      const rows = fitting(all.slice(at), bytesOf);
+      const answer = await ask(this.node, this.lead, { kind: 'put', owner: this.#owner, loose, rows }, () => rows);
+      if ('code' in answer) return answer;
+      at += rows.length;
+    }
+    return undefined;
+  }
+
+  /** The grant of a one-row collection has no summary. It is needed when that collection grows. */
+  async #summaryNow(): Promise<Summary | undefined> {
+    const summary = this.#summary ?? (await summaryAt(this.node, { peer: this.lead }, this.#owner));
+    this.#summary = summary === 'late' ? undefined : summary;
+    return this.#summary;
+  }
+}
+
+async function ask<T>(
+  { leads, routes }: QuorumDependencies,
+  lead: Peer,
+  question: RowsQuestion,
+  decode: (answer: Buffer) => T,
+): Promise<T | Failure> {
+  const body = encodeRowsQuestion(question, routes.partitionCount);
+  for (let tries = 0; tries < ASKED_TRIES_MAX; tries++) {
+    const answer = await askAnyway(leads, lead, QUERY_KIND.rows, body);
+    if (answer === 'timeout') continue;
+    if (typeof answer === 'string' || answer.equals(CHANGED)) break;
+    return readable(() => failureIn(answer) ?? decode(answer)) ?? LEADER_GONE;
+  }
+  return LEADER_GONE;
+}
+
+/** Answers `QUERY_KIND.rows`. */
+export function answerRows({ quorum: node, large, table }: LockDependencies): AnswerQuery {
+  return (_from, body, answer) => {
+    const question = readable(() => decodeRowsQuestion(body, node.routes.partitionCount));
+    if (question === undefined || !table.isLocked(question.owner.name)) answer(CHANGED);
+    else
+      void answerTo(node, large.localRows(question.owner), question).then((made) =>
+        answer(Buffer.isBuffer(made) ? made : encodeFailure(made)),
+      );
+  };
+}
+
+async function answerTo(node: QuorumDependencies, own: LocalRows, question: RowsQuestion): Promise<Buffer | Failure> {
+  const { owner } = question;
+  if (question.kind === 'seen') {
+    const seen = await own.seen();
+    return 'code' in seen ? seen : encodeClock(seen);
+  }
+  if (question.kind === 'put') {
+    const rows = question.rows.map(({ name, object }) => madeRow(owner.element(name), object));
+    return (await own.put(rows, question.loose)) ?? WRITTEN;
+  }
+  const answer = await (question.kind === 'range' ? range(own, question.range) : named(own, owner, question.names));
+  const isStill = isSameSummary(question.summary, node.replica.elements.knownSummary(owner));
+  return isStill ? answer : CHANGED;
+}
+
+async function range(own: LocalRows, asked: ElementRange): Promise<Buffer | Failure> {
+  const read = await own.read({ ...asked, most: Math.min(asked.most, OPENED_AT_ONCE) });
+  if ('code' in read) return read;
+  const rows = fitting(read, bytesOf);
+  return encodeRange({
+    rows,
+    hasMore: rows.length < asked.most && (rows.length < read.length || read.length === OPENED_AT_ONCE),
+  });
+}
+
+async function named(own: LocalRows, owner: Address, names: readonly string[]): Promise<Buffer | Failure> {
+  const rows = names.map((name) => owner.element(name));
+  const failure = await own.load(rows);
+  if (failure !== undefined) return failure;
+  const objects = rows.map((row) => own.peek(row));
+  if (!objects.every((object) => object !== undefined)) return CHANGED;
+  return encodeNamed(fitting(objects, (object) => (object === null ? 0 : objectLength(object))));
+}
+
+function bytesOf({ name, object }: Element): number {
+  return name.length + objectLength(object);
+}
+
+/** The first items that fit in one message: at least one. */
+function fitting<T>(items: readonly T[], bytesOfItem: (item: T) => number): readonly T[] {
+  let bytes = 0;
+  const end = items.findIndex((item, at) => {
+    bytes += bytesOfItem(item);
+    return at > 0 && bytes > ASKED_BYTES;
+  });
+  return end < 0 ? items : items.slice(0, end);
+}

@@ -1,0 +1,123 @@
+/** Puts together what runs requests on keys: `routing/`, `executor/`, `collections/`, and the adapter in `compat/`. */
+
+import { answerSummaries } from './collections/answer-summaries.js';
+import type { SweepLocks } from './collections/element-sweep.js';
+import type { CollectionOptions } from './collections/large-collections.js';
+import { LargeCollections } from './collections/large-collections.js';
+import { ONE_ROW_CACHE_SHARE } from './collections/limits.js';
+import { OneRowCache } from './collections/one-row.js';
+import { Grants } from './compat/grants.js';
+import { answerRows } from './compat/leader-rows.js';
+import { LockClient } from './compat/lock-client.js';
+import { answerLocks } from './compat/lock-service.js';
+import { Databases } from './databases/databases.js';
+import type { BatchDependencies } from './executor/batch.js';
+import { Executor } from './executor/executor.js';
+import { KeyReader } from './executor/key-reader.js';
+import { LockTable } from './executor/lock-table.js';
+import type { StrictKeys } from './executor/strict-keys.js';
+import { sweepLocks } from './executor/sweep-locks.js';
+import { Peers } from './peers.js';
+import type { QuorumDependencies } from './quorum/dependencies.js';
+import type { Leading } from './quorum/eligibility/hand-over.js';
+import type { NodeId } from './ring/ring.js';
+import type { Forwarding, SessionDependencies } from './routing/dependencies.js';
+import { InboundRequests } from './routing/inbound-requests.js';
+import { LongAnswers } from './routing/long-answers.js';
+import { RequestBatcher } from './routing/request-batcher.js';
+import { Session } from './routing/session.js';
+import { QUERY_KIND, Queries } from './wire/queries.js';
+
+export interface CoreOptions extends CollectionOptions, Pick<BatchDependencies, 'valueBytesMax' | 'isCache'> {
+  readonly self: NodeId;
+  readonly peers: Pick<Peers, 'get' | 'values'>;
+  readonly databases: Pick<Databases, 'stored'>;
+  readonly forwarding: Forwarding;
+  /** Whether every node reads disk format 9. */
+  readonly isUpgraded: () => boolean;
+}
+
+/** What the implementation of strict keyspaces is built on. */
+export interface StrictBase {
+  readonly table: LockTable;
+  readonly large: LargeCollections;
+  readonly longAnswers: LongAnswers;
+  /** The locks of strict batches. */
+  grants(): { readonly hasGrants: boolean; unlock(owner: NodeId, id: number): void };
+  openSession(): Session;
+}
+
+export class Core<S extends StrictKeys = StrictKeys> {
+  readonly strict: S;
+  readonly large: LargeCollections;
+  readonly routing: SessionDependencies;
+  readonly leading: Leading;
+  readonly sweepLocks: SweepLocks;
+  readonly #around: BatchDependencies;
+  readonly #grants: Grants;
+
+  /** Strict keyspaces and the executor call each other, so `makeStrict` must not use its argument at once. */
+  constructor(quorum: QuorumDependencies, options: CoreOptions, makeStrict: (base: StrictBase) => S) {
+    const { self, peers, databases, forwarding, valueBytesMax, isCache } = options;
+    const table = new LockTable(quorum.world);
+    const large = new LargeCollections(quorum, options);
+    const longAnswers = new LongAnswers(quorum.world.timers, self);
+    const strict = makeStrict({
+      table,
+      large,
+      longAnswers,
+      grants: () => this.#grants,
+      openSession: () => this.openSession(),
+    });
+    const locking = { quorum, table, large, strict, reader: new KeyReader(quorum, large, options.isUpgraded) };
+    const grants = new Grants(locking, peers, self);
+    const remote = new LockClient(quorum, grants, longAnswers, self);
+    const oneRows = new OneRowCache(() => quorum.replica.memoryBytesMax * ONE_ROW_CACHE_SHARE);
+    this.#around = { ...locking, oneRows, remote, databases, valueBytesMax, isCache };
+    const executor = new Executor(this.#around);
+    const routing = { quorum, executor, table, forwarding, longAnswers };
+    this.#grants = grants;
+    this.strict = strict;
+    this.large = large;
+    this.routing = { ...routing, batcher: new RequestBatcher(routing), strict, databases };
+    this.sweepLocks = sweepLocks(locking, executor);
+    this.leading = {
+      writes: quorum.writes,
+      revoke: (isMeant) => table.revoke(isMeant),
+      whenUnlocked: (isMeant, done) => table.whenUnlocked(isMeant, done),
+      whenCommitted: () => grants.whenCommitted(),
+    };
+  }
+
+  openSession(): Session {
+    return new Session(this.routing);
+  }
+
+  /** Registers the core's queries, and returns the handler of all requests of peers. */
+  serve(queries: Queries): InboundRequests {
+    const { quorum, large, strict, valueBytesMax } = this.#around;
+    const { longAnswers } = this.routing;
+    queries.on(
+      QUERY_KIND.transaction,
+      answerLocks({ quorum, strict, grants: this.#grants, longAnswers, valueBytesMax }),
+    );
+    queries.on(QUERY_KIND.rows, answerRows(this.#around));
+    queries.on(
+      QUERY_KIND.collection,
+      answerSummaries(quorum, large.preloader, (id, from) => longAnswers.piece(id, from)),
+    );
+    // Nodes of protocol 11 offer scripts. One that is declined runs at its origin.
+    queries.on(QUERY_KIND.operations, (_from, _body, answer) => answer(Buffer.alloc(0)));
+    return new InboundRequests({ ...this.routing, valueBytesMax }, queries);
+  }
+
+  /** About the most memory that decoded collections have taken since the last call. */
+  takeDecodedBytes(): number {
+    return this.large.cache.takePeakBytes() + this.#around.oneRows.bytes;
+  }
+
+  stop(): void {
+    this.#around.table.stop();
+    this.#grants.stop();
+  }
+}

@@ -1,0 +1,341 @@
+/**
+ * HOT PATH. The end of a batch: each changed row is encoded once, as a final object under its leader's actor, and written.
+ *
+ * ```
+ *   this node leads all keys    write to W replicas; the keys are unlocked as soon as the local replica has the rows
+ *   other nodes lead some       `RemoteLocks.commit`
+ *   strict keys                 `StrictTransaction.commit`: prepare, decide, apply
+ * ```
+ *
+ * Within the call if all rows are in memory and no other node takes part. Growth, row loads and very large changes make it asynchronous.
+ */
+
+import assert from 'node:assert/strict';
+import { clockAfter } from '../collections/data-type.js';
+import { hiddenBy } from '../collections/element-rows.js';
+import type { Growing } from '../collections/growth.js';
+import { Growth } from '../collections/growth.js';
+import { keyHeld } from '../collections/key-held.js';
+import { KEEPS_CHANGING } from '../collections/large-collections.js';
+import { HEAD_AGAIN_MS, ROWS_WRITTEN_AT_ONCE, SMALL_BYTES_MAX } from '../collections/limits.js';
+import type { DirtyRow } from '../collections/many-rows.js';
+import { ManyRows } from '../collections/many-rows.js';
+import type { Failure } from '../failure.js';
+import { inParts } from '../in-parts.js';
+import { sleep } from '../ports/timers.js';
+import { placementOf, unreachableQuorum } from '../quorum/key-placement.js';
+import { beforeWriting, SharedOutcome } from '../quorum/outcome.js';
+import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
+import { writeAll } from '../quorum/write-all.js';
+import { Address } from '../ring/address.js';
+import type { ObjectBytes } from '../version/codec.js';
+import { clockIn } from '../version/codec.js';
+import { collectionClock, elementCount } from '../version/collection.js';
+import { newestKind, siblingCount, siblingsOffset, storedValue } from '../version/encoded.js';
+import { COUNTERS_PER_MS } from '../version/hybrid-clock.js';
+import { keyExpiryMs } from '../version/key-expiry.js';
+import { COLLECTION, LARGE } from '../version/kinds.js';
+import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../wire/limits.js';
+import { Batch } from './batch.js';
+import { LEADER_GONE } from './job.js';
+import { ENCODED_AT_ONCE_MAX } from './limits.js';
+import { Slot } from './slot.js';
+
+type Done = (failure: Failure | undefined) => void;
+
+export class Commit {
+  readonly #batch: Batch;
+  readonly #isSeparable: boolean;
+  readonly #done: Done;
+  readonly #unlocked: () => void;
+  /** The final rows, and for each its slot. */
+  readonly #rows: FinalRow[] = [];
+  readonly #slots: Slot[] = [];
+  /** The element rows that many-row collections assume written. */
+  readonly #dirty = new Map<Slot, readonly DirtyRow[]>();
+  /** Whether more rows have changed than can be followed one by one, so that the collections must be loaded again. */
+  #isTooLarge = false;
+
+  /**
+   * `isSeparable`: every job has one key, so no rows need to be written together. `done` is called once; unless the failure says otherwise,
+   * nothing was written. `unlocked` is called if the next batch on these keys can start before that.
+   */
+  constructor(batch: Batch, isSeparable: boolean, done: Done, unlocked: () => void = () => undefined) {
+    this.#batch = batch;
+    this.#isSeparable = isSeparable;
+    this.#done = done;
+    this.#unlocked = unlocked;
+  }
+
+  start(): void {
+    const batch = this.#batch;
+    const { quorum } = batch.around;
+    let slow: Slot[] | undefined;
+    for (const slot of batch.slots.values()) {
+      const result = (batch.strict && batch.tidyStrict(slot)) ?? this.#encode(slot);
+      if (result === 'slow') slow = [...(slow ?? []), slot];
+      else if (result !== undefined) return this.#abort(result);
+    }
+    // A leader without disk space keeps its locks while the other replicas store the rows.
+    const lacksRoom =
+      quorum.replica.isDiskShort && [...batch.slots.values()].some(({ address }) => placementOf(quorum, address).n > 1);
+    if (lacksRoom) batch.involveOthers();
+    if (slow === undefined && batch.remote === undefined && batch.isFresh) this.#writeLocally();
+    else void this.#finish(slow ?? []);
+  }
+
+  async #finish(slow: readonly Slot[]): Promise<void> {
+    const batch = this.#batch;
+    for (const slot of slow) {
+      const { manyRows } = slot;
+      const isStepwise = slot.isManyRows && manyRows !== undefined && manyRows.log.length > 0;
+      if (isStepwise && batch.slots.size === 1 && this.#isSeparable && batch.remote === undefined) {
+        return this.#writeInSteps(slot, manyRows);
+      }
+      const failure = await (slot.isManyRows && manyRows !== undefined
+        ? this.#encodeSlowly(slot, manyRows)
+        : this.#grow(slot));
+      if (failure !== undefined) return this.#abort(failure);
+    }
+    // A batch that has only read must know that too: its reads may be outdated by now.
+    if (batch.strict === undefined && !(await batch.holdsLocks())) return this.#abort(LEADER_GONE);
+    const { remote, strict } = batch;
+    if (remote === undefined) return this.#writeLocally();
+    const refusal = this.#refusal(strict === undefined);
+    if (refusal !== undefined || (this.#rows.length === 0 && strict === undefined)) return this.#abort(refusal);
+    this.#checkIn(false);
+    const leaders = [...batch.leaders.values()];
+    if (batch.locks.names.length === 0 && strict !== undefined) batch.locks.unlock();
+    if (strict !== undefined) return this.#done(await strict.commit(leaders, this.#rows));
+    const parts = leaders.map((leader) => ({
+      leader,
+      rows: this.#rows.filter((_, at) => this.#slots[at].leader.id === leader.id),
+    }));
+    this.#done(await remote.commit(parts));
+  }
+
+  #writeLocally(): void {
+    const { around, locks } = this.#batch;
+    const rows = this.#rows;
+    const refusal = this.#refusal(!this.#isSeparable);
+    if (refusal !== undefined || rows.length === 0) return this.#abort(refusal);
+    const quiet = [...this.#dirty.keys()].every(({ manyRows }) => manyRows?.changed.size === 0);
+    let isWithinCall = true;
+    writeAll(around.quorum, rows, this.#isSeparable ? 'key' : 'led', this.#done, (progress) => {
+      this.#checkIn(progress === 'local' && isWithinCall && quiet);
+      locks.unlockAfter(rows, progress);
+      if (progress === 'local') this.#unlocked();
+    });
+    isWithinCall = false;
+  }
+
+  /** For one command that has changed very many elements. Once the first step is written, the others follow whatever happens. */
+  async #writeInSteps(slot: Slot, rows: ManyRows): Promise<void> {
+    const batch = this.#batch;
+    const { large, quorum } = batch.around;
+    if (!(await batch.holdsLocks())) return this.#abort(LEADER_GONE);
+    const outcome = new SharedOutcome();
+    const writes: Promise<void>[] = [];
+    let failure = this.#encodeHeader(slot);
+    let isIntact = true;
+    for (const some of inParts(rows.log.drain(), ROWS_WRITTEN_AT_ONCE)) {
+      const dirty = rows.dirtyRows(new Map(some));
+      failure ??= await this.#encodeLoaded(slot, rows, dirty, writes.length === 0);
+      if (failure !== undefined) break;
+      const step = this.#rows.splice(0);
+      isIntact &&= rows.changed.size === 0;
+      const progress = new Promise<WriteProgress>((progressed) => {
+        const written = new Promise<Failure | undefined>((resolve) =>
+          writeAll(quorum, step, 'key', resolve, progressed),
+        );
+        writes.push(written.then((failed) => outcome.add(failed)));
+      });
+      isIntact &&= (await progress) === 'local';
+      rows.changed.clear();
+      await sleep(quorum.world.timers, 0);
+    }
+    if (failure !== undefined) outcome.add(failure);
+    if (!isIntact || failure !== undefined) large.invalidate(slot.address);
+    batch.checkIn(() => isIntact && failure === undefined);
+    batch.locks.unlock();
+    await Promise.all(writes);
+    this.#done(outcome.failure);
+  }
+
+  /** Adds the rows of a slot. `slow`: that needs I/O or takes long. */
+  #encode(slot: Slot): Failure | 'slow' | undefined {
+    const { key, manyRows, oneRow } = slot;
+    // The jobs that have used the slot ran before the flush, so their writes are flushed too.
+    if (slot.isFlushed) {
+      slot.oneRow = undefined;
+      return undefined;
+    }
+    if (manyRows !== undefined && manyRows.log.length > 0 && slot.isManyRows) {
+      if (manyRows.log.length > ENCODED_AT_ONCE_MAX) return 'slow';
+      const dirty = manyRows.dirtyRows(manyRows.log.drain());
+      this.#dirty.set(slot, dirty);
+      const result = this.#encodeRows(slot, manyRows, dirty, true);
+      return result ?? this.#encodeHeader(slot);
+    }
+    const { commands, oneRowElementsMax } = this.#batch.around.large.options;
+    if (
+      oneRow !== undefined &&
+      (oneRow.deferred !== undefined || (oneRow.isChanged && oneRow.size > oneRowElementsMax))
+    )
+      return 'slow';
+    const object = slot.current();
+    if (object === key.object || object === null) return undefined;
+    if ('code' in object) return object;
+    if (commands !== undefined && siblingCount(object) === 1 && newestKind(object) === COLLECTION) {
+      const value = storedValue(object, siblingsOffset(object));
+      if (value.length > SMALL_BYTES_MAX || elementCount(value) > oneRowElementsMax) return 'slow';
+    }
+    slot.object = object;
+    this.#add(slot, slot.address, object);
+    return undefined;
+  }
+
+  /** `checks`: fails if another node has written one of the rows since the job saw it. `slow`: a row must be loaded, and none was added. */
+  #encodeRows(slot: Slot, rows: ManyRows, dirty: readonly DirtyRow[], checks: boolean): Failure | 'slow' | undefined {
+    const { changed, source } = rows;
+    if (checks && changed.size > 0 && dirty.some(({ name }) => changed.has(name))) return KEEPS_CHANGING;
+    const before = this.#rows.length;
+    const { counter: fresh } = slot.nextDot();
+    for (const { address, written, counter } of dirty) {
+      const stored = source.peek(address);
+      const object = stored === undefined ? undefined : slot.successor(stored, undefined, [written], counter ?? fresh);
+      if (object === undefined || 'code' in object) {
+        this.#rows.length = this.#slots.length = before;
+        return object ?? 'slow';
+      }
+      this.#add(slot, address, object);
+    }
+    return undefined;
+  }
+
+  async #encodeLoaded(
+    slot: Slot,
+    rows: ManyRows,
+    dirty: readonly DirtyRow[],
+    checks: boolean,
+  ): Promise<Failure | undefined> {
+    for (;;) {
+      const result = this.#encodeRows(slot, rows, dirty, checks);
+      if (result !== 'slow') return result;
+      const failure = await rows.source.load(dirty.map(({ address }) => address));
+      if (failure !== undefined) return beforeWriting(failure);
+    }
+  }
+
+  async #encodeSlowly(slot: Slot, rows: ManyRows): Promise<Failure | undefined> {
+    const drained = this.#dirty.get(slot);
+    if (drained !== undefined) return (await this.#encodeLoaded(slot, rows, drained, true)) ?? this.#encodeHeader(slot);
+    this.#isTooLarge = true;
+    for (const some of inParts(rows.log.drain(), ROWS_WRITTEN_AT_ONCE)) {
+      const failure = await this.#encodeLoaded(slot, rows, rows.dirtyRows(new Map(some)), true);
+      if (failure !== undefined) return failure;
+      this.#batch.keepAlive();
+      await sleep(this.#batch.around.quorum.world.timers, 0);
+    }
+    return this.#encodeHeader(slot);
+  }
+
+  /**
+   * An actor rewrites the header once a second while it writes rows. A concurrent deletion that has not seen these rows then becomes a
+   * sibling of the header, instead of replacing it.
+   */
+  #encodeHeader(slot: Slot): Failure | undefined {
+    const { object, held } = slot;
+    assert(object !== null && held.newest !== undefined, 'rows are written without a header');
+    const sinceCounter = slot.nextDot().counter - (clockIn(object).get(slot.actorId) ?? 0);
+    if (sinceCounter > HEAD_AGAIN_MS * COUNTERS_PER_MS) {
+      const { expiryMs, value } = held.newest;
+      const failure = this.#batch.replace(slot, { tombstone: false, kind: LARGE, expiryMs, value });
+      if (failure !== undefined) return failure;
+    }
+    if (slot.object !== slot.key.object && slot.object !== null) this.#add(slot, slot.address, slot.object);
+    return undefined;
+  }
+
+  /** Writes the rows of a collection that has outgrown one row, and adds its header. */
+  async #grow(slot: Slot): Promise<Failure | undefined> {
+    const batch = this.#batch;
+    const { large, quorum, reader } = batch.around;
+    const { address, key, object } = slot;
+    const unreachable = batch.strict === undefined ? unreachableQuorum(quorum, address) : undefined;
+    if (unreachable !== undefined || !(await batch.holdsLocks())) return unreachable ?? LEADER_GONE;
+    const live = slot.oneRow ?? large.decode(slot.held, slot);
+    const { held, type } = live;
+    assert(type.name !== undefined, 'a string grows');
+    const before = keyHeld(quorum, address, key.object, slot.nowMs).newest;
+    // Replicas of strict keys store only what is decided, and have no concurrent writes to merge.
+    const keepsDots = batch.strict === undefined && before?.kind === COLLECTION;
+    const source = slot.leaderRows ?? large.localRows(address);
+    const growth = new Growth(quorum, source, batch.strict?.rowsAhead(address) ?? source, () => batch.keepAlive());
+    const growing: Growing = {
+      address,
+      type: type.name,
+      clock: clockAfter(held, slot.nextDot()),
+      committed: keepsDots ? collectionClock(before.value) : new Map(),
+      keyClock: object === null ? new Map() : clockIn(object),
+      hiddenBefore: hiddenBy(key.object, slot.nowMs) ?? new Map(),
+      elements: () => live.each(),
+      deferred: live.deferred ?? [],
+    };
+    const grown = await growth.grow(growing, slot.nextDot());
+    if ('code' in grown || slot.isFlushed) return 'code' in grown ? grown : undefined;
+    const expiryMs = held.newest === undefined ? 0 : keyExpiryMs(held.newest);
+    const failure = batch.replace(slot, {
+      tombstone: false,
+      kind: LARGE,
+      expiryMs,
+      value: reader.encodeHeader(grown.head),
+    });
+    if (failure !== undefined || slot.object === null) return failure;
+    if (grown.rowNames !== undefined && source.isLocal) large.noteGrown(address, grown.rowNames);
+    this.#add(slot, address, slot.object);
+    return undefined;
+  }
+
+  #add(slot: Slot, address: Address, object: ObjectBytes): void {
+    this.#rows.push({ address, object });
+    this.#slots.push(slot);
+  }
+
+  /** Why the batch must not start to write. `checksReach`: a part that cannot be written would leave the batch half done. */
+  #refusal(checksReach: boolean): Failure | undefined {
+    const { quorum, valueBytesMax } = this.#batch.around;
+    const bytesMax = frameBytesMax(valueBytesMax) - FRAME_OVERHEAD_BYTES_MAX;
+    for (const { address, object } of this.#rows) {
+      if (address.key.length + object.length > bytesMax) {
+        const reason = `it would write ${object.length} bytes in place of another value, and ${bytesMax} are possible: delete that first`;
+        return { code: 'Refused', reason };
+      }
+      const unreachable = checksReach ? unreachableQuorum(quorum, address) : undefined;
+      if (unreachable !== undefined) return unreachable;
+    }
+    return undefined;
+  }
+
+  /** `isStored`: the local replica has just taken the rows, and no other write has come between. */
+  #checkIn(isStored: boolean): void {
+    const { large } = this.#batch.around;
+    for (const { address, key, object } of this.#batch.slots.values()) {
+      if (key.object === null || key.object === object || newestKind(key.object) !== LARGE) continue;
+      if (object !== null && newestKind(object) !== LARGE) large.remains.add(address);
+    }
+    this.#batch.checkIn((slot, rows) => {
+      const dirty = this.#dirty.get(slot);
+      if (dirty !== undefined && isStored) rows.changed.clear();
+      // The next batch reads them again, whether or not they have arrived.
+      else for (const { name } of dirty ?? []) rows.changed.add(name);
+      return !this.#isTooLarge;
+    });
+  }
+
+  #abort(failure: Failure | undefined): void {
+    // Their logs are drained, so they cannot be rolled back.
+    this.#batch.abort(this.#isTooLarge || this.#dirty.size > 0);
+    this.#done(failure?.code === 'Unavailable' ? LEADER_GONE : failure);
+  }
+}

@@ -1,0 +1,226 @@
+/**
+ * HOT PATH. Decides which jobs share a batch (see `README.md`).
+ *
+ * - A job whose keys need no wait runs at once, in the batch of the running tick.
+ * - Single-key jobs queue per key, at the key's leader. All that arrive during one batch form the next.
+ * - Programs that arrive in one tick share a batch, and so do those that wait for the same keys.
+ */
+
+import type { Failure } from '../failure.js';
+import { leaderOf, placementOf } from '../quorum/key-placement.js';
+import { Address } from '../ring/address.js';
+import { NEVER_US } from '../wire/forward-stamp.js';
+import type { BatchDependencies } from './batch.js';
+import { Batch } from './batch.js';
+import { Commit } from './commit.js';
+import { Job, KEY_BUSY } from './job.js';
+import { ProgramJob } from './jobs.js';
+import { KEY_JOBS_MAX, PROGRAM_JOBS_MAX, TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from './limits.js';
+import { BatchRunner } from './run-batches.js';
+import { whenEnded } from './run-jobs.js';
+import { Tx } from './tx.js';
+
+/** Where a program is queued: after all programs at lower positions of the same chain. */
+export interface QueuePosition {
+  readonly chain: object;
+  readonly at: number;
+}
+
+/** Programs that will share a batch. */
+class ProgramGroup implements QueuePosition {
+  readonly jobs: Job[] = [];
+  /** An empty object. If it were the first group, a busy chain would keep all groups in memory. */
+  readonly chain: object;
+  readonly at: number;
+  state: 'open' | 'running' | 'ended' = 'open';
+  next: ProgramGroup | undefined;
+
+  constructor(previous?: ProgramGroup) {
+    this.chain = previous?.chain ?? {};
+    this.at = previous === undefined ? 0 : previous.at + 1;
+  }
+
+  get takesMore(): boolean {
+    return this.state === 'open' && this.jobs.length < PROGRAM_JOBS_MAX;
+  }
+}
+
+interface KeyQueue {
+  running: readonly Job[];
+  readonly waiting: Job[];
+}
+
+interface TickBatch {
+  readonly batch: Batch;
+  readonly jobs: Job[];
+  hasPrograms: boolean;
+}
+
+export class Executor {
+  readonly #around: BatchDependencies;
+  #tick: TickBatch | undefined;
+  #isCommitDue = false;
+  /** Both by address name: the single-key jobs, and the last group of programs that wants the key. */
+  readonly #keyQueues = new Map<string, KeyQueue>();
+  readonly #lastGroups = new Map<string, ProgramGroup>();
+  /** The programs of this tick that wait for no other. Strict ones go by their leaders, so that a stalled leader holds up no others. */
+  readonly #arriving = new Map<string, ProgramGroup>();
+
+  constructor(around: BatchDependencies) {
+    this.#around = around;
+    around.table.onBusy = (name) => this.#turnAway(name);
+  }
+
+  /** Whether the tick's batch has the key's collection decoded. Reads are then fastest as jobs. */
+  hasDecoded(address: Address): boolean {
+    return this.#tick?.batch.slots.get(address.name)?.oneRow !== undefined;
+  }
+
+  /**
+   * Runs the job in the tick's batch, if its keys need no wait. `first` is one of them. `no`: it has had no effect, and must be submitted.
+   * `paused`: it goes on by itself, and later jobs of its client must wait for its end.
+   */
+  runNow(job: Job, first: Address | undefined): 'run' | 'paused' | 'no' {
+    const { quorum } = this.#around;
+    if ((first !== undefined && placementOf(quorum, first).written > 1) || !quorum.replica.takesAtOnce) return 'no';
+    const tick = this.#tick ?? this.#beginTick();
+    const { batch, jobs } = tick;
+    const { savepoint } = batch;
+    if (savepoint >= (tick.hasPrograms || job.address === undefined ? TICK_ATOMIC_WRITES_MAX : TICK_WRITES_MAX))
+      return 'no';
+    const tx = new Tx(batch, job, jobs.length === 0 && job.address === undefined);
+    job.run(tx);
+    if (!tx.hasEnded) {
+      this.#tick = undefined;
+      void whenEnded(tx).then(() => this.#resume(tick, job, tx, savepoint));
+      return 'paused';
+    }
+    return this.#keeps(tick, job, tx, savepoint) ? 'run' : 'no';
+  }
+
+  /** Queues a single-key job. It ends with `NOT_LEADER` unless this node leads the key. */
+  submit(job: Job, { name }: Address): void {
+    if (job.notAfterUs !== NEVER_US && this.#around.table.isBusy(name)) return job.end(KEY_BUSY);
+    this.#around.quorum.counters.coordinated_modifies++;
+    const queue = this.#keyQueues.get(name);
+    if (queue !== undefined) queue.waiting.push(job);
+    else this.#runNext(name, { running: [], waiting: [job] });
+  }
+
+  /** Queues a program. `after` is the position of an earlier program of its client with some of the same keys. */
+  submitProgram(job: ProgramJob, after: QueuePosition | undefined): QueuePosition {
+    this.#around.quorum.counters.transactions++;
+    let group = after instanceof ProgramGroup ? after : this.#groupFor(job);
+    while (!group.takesMore) {
+      if (group.state === 'ended') group = group.next ?? this.#groupFor(job);
+      else group = group.next ??= new ProgramGroup(group);
+    }
+    group.jobs.push(job);
+    for (const { address } of job.keys) this.#lastGroups.set(address.name, group);
+    return group;
+  }
+
+  #beginTick(): TickBatch {
+    const { leads, world } = this.#around.quorum;
+    leads.look();
+    this.#tick = { batch: new Batch(this.#around, true), jobs: [], hasPrograms: false };
+    if (!this.#isCommitDue) world.timers.endOfTurn(this.#endTick);
+    this.#isCommitDue = true;
+    return this.#tick;
+  }
+
+  /** Adds a job that has run to its batch, or rolls it back. */
+  #keeps(tick: TickBatch, job: Job, tx: Tx, savepoint: number): boolean {
+    const { counters } = this.#around.quorum;
+    if (!tx.isClean) {
+      tick.batch.rollback(savepoint);
+      tick.batch.forgetAssumptions();
+      job.addKeys(tx.missing);
+      job.isLong = tx.isToBeAlone;
+      return false;
+    }
+    tick.jobs.push(job);
+    if (job.client !== undefined) job.client.uncommittedJobs++;
+    if (job.address !== undefined) counters.coordinated_modifies++;
+    else counters.transactions++;
+    tick.hasPrograms ||= job.address === undefined;
+    return true;
+  }
+
+  #resume(tick: TickBatch, job: Job, tx: Tx, savepoint: number): void {
+    const isKept = this.#keeps(tick, job, tx, savepoint);
+    this.#commit(tick);
+    if (!isKept && job instanceof ProgramJob) this.submitProgram(job, undefined);
+  }
+
+  readonly #endTick = (): void => {
+    const tick = this.#tick;
+    this.#tick = undefined;
+    this.#isCommitDue = false;
+    if (tick !== undefined) this.#commit(tick);
+  };
+
+  #commit({ batch, jobs, hasPrograms }: TickBatch): void {
+    const done = (failure: Failure | undefined): void => {
+      for (const job of jobs) {
+        if (job.client !== undefined) job.client.uncommittedJobs--;
+        job.end(failure);
+      }
+    };
+    new Commit(batch, !hasPrograms, done).start();
+  }
+
+  #runNext(name: string, queue: KeyQueue): void {
+    queue.running = queue.waiting.splice(0, KEY_JOBS_MAX);
+    if (queue.running.length === 0) return void this.#keyQueues.delete(name);
+    this.#keyQueues.set(name, queue);
+    let isOver = false;
+    const next = (): void => {
+      if (!isOver) this.#runNext(name, queue);
+    };
+    const once = (): void => {
+      next();
+      isOver = true;
+    };
+    void new BatchRunner(this.#around, once).run(queue.running).then(next);
+  }
+
+  /** The key has been locked for long. Forwarded jobs must not wait until their origins time out. */
+  #turnAway(name: string): void {
+    const { running = [], waiting = [] } = this.#keyQueues.get(name) ?? {};
+    for (const job of [...running, ...waiting]) {
+      if (job.notAfterUs === NEVER_US) continue;
+      if (job.state === 'run') job.takesLong();
+      else job.end(KEY_BUSY);
+    }
+  }
+
+  #groupFor({ isStrict, keys }: ProgramJob): ProgramGroup {
+    for (const { address } of keys) {
+      const last = this.#lastGroups.get(address.name);
+      if (last !== undefined) return last;
+    }
+    const { quorum } = this.#around;
+    const lane = isStrict ? `by ${[...new Set(keys.map(({ address }) => leaderOf(quorum, address)?.id))].sort()}` : '';
+    const arriving = this.#arriving.get(lane);
+    if (arriving?.takesMore === true) return arriving;
+    const group = new ProgramGroup();
+    this.#arriving.set(lane, group);
+    quorum.world.timers.endOfTurn(() => {
+      if (this.#arriving.get(lane) === group) this.#arriving.delete(lane);
+      void this.#runGroups(group);
+    });
+    return group;
+  }
+
+  async #runGroups(first: ProgramGroup): Promise<void> {
+    for (let group: ProgramGroup | undefined = first; group !== undefined; group = group.next) {
+      group.state = 'running';
+      const jobs = group.jobs.splice(0);
+      const names = jobs.flatMap(({ keys }) => keys.map(({ address }) => address.name));
+      await new BatchRunner(this.#around).run(jobs);
+      group.state = 'ended';
+      for (const name of names) if (this.#lastGroups.get(name) === group) this.#lastGroups.delete(name);
+    }
+  }
+}

@@ -1,0 +1,43 @@
+/** Splits programs into groups that can run independently. Each group keeps the order of its jobs. Pure. */
+
+import { Job } from './job.js';
+
+type Grouped = Pick<Job, 'client' | 'mayNeedMore' | 'keys'>;
+
+/** Groups that share no key. The jobs of one client that may use undeclared keys are in one group. */
+export function byKeys<T extends Grouped>(jobs: readonly T[]): T[][] {
+  /** A union-find forest: for each job an earlier one of its group, or itself. */
+  const parents = jobs.map((_, at) => at);
+  const rootOf = (at: number): number => {
+    let root = at;
+    while (parents[root] !== root) root = parents[root];
+    parents[at] = root;
+    return root;
+  };
+  const lastUsers = new Map<unknown, number>();
+  for (const [at, { client, mayNeedMore, keys }] of jobs.entries()) {
+    const names: unknown[] = keys.map(({ address }) => address.name);
+    for (const name of mayNeedMore ? [...names, client] : names) {
+      const [theirs, own] = [rootOf(lastUsers.get(name) ?? at), rootOf(at)];
+      parents[Math.max(theirs, own)] = Math.min(theirs, own);
+      lastUsers.set(name, at);
+    }
+  }
+  return groupBy(jobs, (_, at) => rootOf(at));
+}
+
+/** The jobs whose order matters: those of one client that share keys. */
+export function byClientAndKeys<T extends Grouped>(jobs: readonly T[]): T[][] {
+  return groupBy(jobs, ({ client }) => client).flatMap((ofClient) => byKeys(ofClient));
+}
+
+function groupBy<T>(all: readonly T[], keyOf: (one: T, at: number) => unknown): T[][] {
+  const groups = new Map<unknown, T[]>();
+  for (const [at, one] of all.entries()) {
+    const key = keyOf(one, at);
+    const group = groups.get(key);
+    if (group === undefined) groups.set(key, [one]);
+    else group.push(one);
+  }
+  return [...groups.values()];
+}

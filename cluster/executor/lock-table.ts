@@ -1,0 +1,120 @@
+/** HOT PATH. The locks on the keys that this node leads, each with a first-come queue. Keys are given by their address names. */
+
+import type { Timer } from '../ports/timers.js';
+import type { World } from '../ports/world.js';
+import { Address } from '../ring/address.js';
+import { NEVER_US } from '../wire/forward-stamp.js';
+import { KeyOrder } from './key-order.js';
+import { BUSY_CHECK_MS, BUSY_MS } from './limits.js';
+
+/** Whoever holds locks or waits for them. */
+export interface LockHolder {
+  readonly names: readonly string[];
+  /** Since when it has held its locks without waiting for other nodes (monotonic). Undefined: it waits for a lock or a quorum. */
+  readonly workingSinceUs: number | undefined;
+  wants(isMeant: (name: string) => boolean): boolean;
+  revoke(): void;
+}
+
+export class LockTable {
+  /** Is called for a key whose lock has been held for `BUSY_MS`. */
+  onBusy: (name: string) => void = () => undefined;
+  readonly #world: Pick<World, 'clock' | 'timers'>;
+  readonly #order = new KeyOrder();
+  readonly #holders = new Set<LockHolder>();
+  readonly #busy = new Set<string>();
+  #timer: Timer | undefined;
+  #isStopped = false;
+
+  constructor(world: Pick<World, 'clock' | 'timers'>) {
+    this.#world = world;
+  }
+
+  get isEmpty(): boolean {
+    return this.#order.isEmpty;
+  }
+
+  /** Whether the key has no holder and no waiter. */
+  isFree(name: string): boolean {
+    return this.#order.isFree(name);
+  }
+
+  isLocked(name: string): boolean {
+    return this.#order.isHeld(name);
+  }
+
+  isAwaited(name: string): boolean {
+    return this.#order.isAwaited(name);
+  }
+
+  isBusy(name: string): boolean {
+    return this.#busy.size > 0 && this.#busy.has(name);
+  }
+
+  /** Calls `granted` when the caller has the lock, which may be during this call. */
+  lock(name: string, granted: () => void): void {
+    if (this.#order.waits(name, () => this.lock(name, granted))) return;
+    this.#order.hold(name);
+    granted();
+  }
+
+  tryLock(name: string): boolean {
+    const isFree = this.#order.isFree(name);
+    if (isFree) this.#order.hold(name);
+    return isFree;
+  }
+
+  unlock(name: string): void {
+    if (this.#busy.size > 0) this.#busy.delete(name);
+    this.#order.release(name);
+  }
+
+  /**
+   * Whether the key is locked. If so, `again` is called in queue order, and must act at once. A plain write that this node coordinates has
+   * to wait, because it would use the actor of the lock's holder.
+   */
+  waits({ name }: Address, again: () => void): boolean {
+    return this.#order.isHeld(name) && this.#order.waits(name, again);
+  }
+
+  /** Calls `done` once all present holders and waiters of these keys have unlocked them. */
+  whenUnlocked(isMeant: (name: string) => boolean, done: () => void): void {
+    let left = 1;
+    const ended = (): void => {
+      if (--left === 0) done();
+    };
+    for (const name of this.#order.heldKeys()) if (isMeant(name) && this.#order.waits(name, ended)) left++;
+    ended();
+  }
+
+  revoke(isMeant: (name: string) => boolean): void {
+    for (const holder of [...this.#holders]) if (holder.wants(isMeant)) holder.revoke();
+  }
+
+  register(holder: LockHolder): void {
+    this.#holders.add(holder);
+    if (!this.#isStopped) this.#timer ??= this.#world.timers.every(BUSY_CHECK_MS, () => this.#findBusy());
+  }
+
+  unregister(holder: LockHolder): void {
+    this.#holders.delete(holder);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.stop();
+  }
+
+  #findBusy(): void {
+    const beforeUs = this.#world.clock.monotonicUs() - BUSY_MS * 1000;
+    for (const { names, workingSinceUs = NEVER_US } of [...this.#holders]) {
+      if (workingSinceUs > beforeUs) continue;
+      const newlyBusy = names.filter((name) => !this.#busy.has(name));
+      for (const name of newlyBusy) this.#busy.add(name);
+      for (const name of newlyBusy) this.onBusy(name);
+    }
+    if (this.#holders.size > 0) return;
+    this.#timer?.stop();
+    this.#timer = undefined;
+  }
+}

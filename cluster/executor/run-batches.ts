@@ -1,0 +1,213 @@
+/** Takes jobs to their end: lock, run, commit, and retry in a new batch whatever could not be done in this one. */
+
+import { KEEPS_CHANGING } from '../collections/large-collections.js';
+import { AGREE_PAUSE_MS } from '../collections/limits.js';
+import type { Failure } from '../failure.js';
+import { sleep } from '../ports/timers.js';
+import { isLeader, leaderOf } from '../quorum/key-placement.js';
+import { beforeWriting, lacksRoom, mayHaveWritten } from '../quorum/outcome.js';
+import { Address } from '../ring/address.js';
+import type { BatchDependencies } from './batch.js';
+import { Batch, LOCKS_TAKEN } from './batch.js';
+import { Commit } from './commit.js';
+import type { WantedKey } from './job.js';
+import { eachOnce, hasReason, Job, LEADER_GONE, NOT_LEADER, toRead } from './job.js';
+import { byClientAndKeys, byKeys } from './job-groups.js';
+import { ProgramJob } from './jobs.js';
+import {
+  LOCK_WAIT_MS_MAX,
+  RETRIES_MAX,
+  RETRY_MS,
+  TRANSACTION_KEYS_MAX,
+  TRANSACTION_RUNS_MAX,
+  TRY_LOCK_MS_MAX,
+} from './limits.js';
+import { runJobs } from './run-jobs.js';
+import type { StrictKeys } from './strict-keys.js';
+import { IS_STRICT } from './strict-keys.js';
+
+const TOO_MANY_RUNS: Failure = {
+  code: 'Refused',
+  reason: `it has needed keys that it does not name ${TRANSACTION_RUNS_MAX} times, one after the other`,
+};
+const BOTH_KINDS: Failure = {
+  code: 'Refused',
+  reason: 'strict keys and others can not be in one transaction: those need a majority, these go on without',
+};
+const TOO_MANY_STRICT: Failure = { code: 'Refused', reason: `one step may have ${TRANSACTION_KEYS_MAX} strict keys` };
+
+export class BatchRunner {
+  readonly #around: BatchDependencies;
+  /** Is called if the next jobs on these keys may start before these have ended. */
+  readonly #unlocked: (() => void) | undefined;
+  readonly #sinceUs: number;
+
+  constructor(around: BatchDependencies, unlocked?: () => void) {
+    this.#around = around;
+    this.#unlocked = unlocked;
+    this.#sinceUs = around.quorum.world.clock.monotonicUs();
+  }
+
+  /** The jobs are all programs, or all on the same key. Resolves when they have ended. Never rejects. */
+  async run(jobs: readonly Job[]): Promise<void> {
+    for (let left = jobs; left.length > 0; ) {
+      const back = left[0].address === undefined ? this.#around.quorum.leads.whenBack() : undefined;
+      if (back !== undefined) await back;
+      left = (
+        await (left[0].address === undefined ? this.#runPrograms(left) : this.#runOnKey(left[0].address, left))
+      ).filter(isOpen);
+    }
+  }
+
+  // These return the jobs that need another batch.
+
+  async #runOnKey(address: Address, jobs: readonly Job[]): Promise<readonly Job[]> {
+    const { quorum, strict } = this.#around;
+    if (!isLeader(quorum, address) || strict.covers(address))
+      return this.#end(jobs, strict.covers(address) ? IS_STRICT : NOT_LEADER);
+    const batch = new Batch(this.#around);
+    const failure = await batch.lock([toRead(address)], 'wait');
+    if (failure === undefined) return this.#runLocked(batch, jobs);
+    batch.abort();
+    return failure === NOT_LEADER ? this.#end(jobs, failure) : this.#fail(jobs, failure);
+  }
+
+  async #runPrograms(jobs: readonly Job[]): Promise<readonly Job[]> {
+    const { strict } = this.#around;
+    const [first] = jobs;
+    if (jobs.length > 1 && first.isLong) {
+      const line = byClientAndKeys(jobs).find((each) => each.includes(first)) ?? [];
+      const others = jobs.filter((job) => !line.includes(job));
+      await Promise.all([this.#apart([first]).then(() => this.#apart(line.slice(1))), this.#apart(others)]);
+      return [];
+    }
+    if (strict.isOn) for (const job of jobs) job.keys = withoutOtherGuesses(strict, job.keys);
+    const wanted = eachOnce(jobs.flatMap(({ keys }) => keys));
+    const hindered = strict.isOn ? strictHindrance(strict, wanted) : undefined;
+    if (jobs.length > 1 && (hindered !== undefined || wanted.length > TRANSACTION_KEYS_MAX))
+      return this.#oneByOne(jobs);
+    if (hindered !== undefined) {
+      const mayEnd = hindered.address !== undefined && (await strict.waits(hindered.address, this.#sinceUs));
+      return mayEnd ? jobs : this.#fail(jobs, hindered.failure);
+    }
+    if (wanted.length > TRANSACTION_KEYS_MAX && first instanceof ProgramJob) {
+      // Locking this many keys would block all other clients.
+      await first.runUnlocked();
+      return this.#end(jobs, undefined);
+    }
+    const needed = eachOnce(jobs.flatMap(({ keys }) => keys.filter(({ isGuess }) => isGuess !== true)));
+    if (jobs.length > 1 || needed.length < wanted.length || !this.#haveOneLeader(wanted)) {
+      const batch = new Batch(this.#around);
+      if (await this.#tryLock(batch, wanted)) return this.#runLocked(batch, jobs);
+      batch.abort();
+      // No job waits for a key that it does not need.
+      const groups = byKeys(jobs);
+      if (groups.length > 1) return Promise.all(groups.map((group) => this.#apart(group))).then(() => []);
+    }
+    // Guessed keys are left out: whoever holds the declared ones may need them.
+    const batch = new Batch(this.#around);
+    const failure = await batch.lock(needed, 'wait', LOCK_WAIT_MS_MAX);
+    if (failure === undefined) return this.#runLocked(batch, jobs);
+    batch.abort();
+    return this.#fail(jobs, failure === NOT_LEADER ? LEADER_GONE : failure);
+  }
+
+  #haveOneLeader(wanted: readonly WantedKey[]): boolean {
+    return new Set(wanted.map(({ address }) => leaderOf(this.#around.quorum, address)?.id)).size <= 1;
+  }
+
+  #tryLock(batch: Batch, wanted: readonly WantedKey[]): Promise<boolean> {
+    return new Promise((resolve) => {
+      const limit = this.#around.quorum.world.timers.after(TRY_LOCK_MS_MAX, () => resolve(false));
+      void batch.lock(wanted, 'try').then((failure) => {
+        limit.stop();
+        resolve(failure === undefined);
+      });
+    });
+  }
+
+  async #runLocked(batch: Batch, jobs: readonly Job[]): Promise<readonly Job[]> {
+    const { count, isLate, failure: unloaded } = await runJobs(batch, jobs);
+    const [ran, rest] = [jobs.slice(0, count), jobs.slice(count)];
+    if (unloaded !== undefined || count === 0) {
+      batch.abort(unloaded !== undefined);
+      for (const job of ran) if (job.state === 'run') job.state = 'waiting';
+      if (unloaded === undefined)
+        return rest[0].misses < TRANSACTION_RUNS_MAX
+          ? jobs
+          : [...this.#end([rest[0]], TOO_MANY_RUNS), ...rest.slice(1)];
+      // The load may have been for only one of the jobs.
+      return jobs.length > 1 && unloaded !== KEEPS_CHANGING ? this.#oneByOne(jobs) : this.#fail(jobs, unloaded);
+    }
+    const isSeparable = jobs[0].address !== undefined;
+    const failure = await new Promise<Failure | undefined>((resolve) => {
+      new Commit(batch, isSeparable, resolve, rest.length === 0 ? this.#unlocked : undefined).start();
+    });
+    if (isLate) await new Promise<void>((resolve) => this.#around.quorum.world.timers.endOfTurn(resolve));
+    if (failure === undefined || mayHaveWritten(failure)) return [...this.#end(ran, failure), ...rest];
+    for (const job of ran) if (job.state === 'run') job.state = 'waiting';
+    return [...(await this.#fail(ran, failure)), ...rest];
+  }
+
+  /** Nothing was written. */
+  async #fail(jobs: readonly Job[], failure: Failure): Promise<readonly Job[]> {
+    if (hasReason(failure, LEADER_GONE) || failure === KEEPS_CHANGING || failure === LOCKS_TAKEN) {
+      await sleep(this.#around.quorum.world.timers, failure === KEEPS_CHANGING ? AGREE_PAUSE_MS : RETRY_MS);
+      const exhausted = jobs.filter((job) => ++job.retries > RETRIES_MAX);
+      this.#end(exhausted, failure === KEEPS_CHANGING ? failure : LEADER_GONE);
+      return jobs;
+    }
+    // The failure may concern only one job's keys or writes.
+    const isOfOne = jobs[0].address === undefined || failure.code === 'Refused' || lacksRoom(failure);
+    return jobs.length > 1 && isOfOne ? this.#oneByOne(jobs) : this.#end(jobs, beforeWriting(failure));
+  }
+
+  async #oneByOne(jobs: readonly Job[]): Promise<readonly Job[]> {
+    const runInOrder = async (line: readonly Job[]): Promise<void> => {
+      for (const job of line) await this.#apart([job]);
+    };
+    await Promise.all((jobs[0].address === undefined ? byClientAndKeys(jobs) : [jobs]).map(runInOrder));
+    return [];
+  }
+
+  #apart(jobs: readonly Job[]): Promise<void> {
+    return new BatchRunner(this.#around).run(jobs.filter(isOpen));
+  }
+
+  #end(jobs: readonly Job[], failure: Failure | undefined): readonly Job[] {
+    const { counters } = this.#around.quorum;
+    for (const job of jobs) {
+      if (job.address === undefined && failure?.code === 'Overloaded') counters.transactions_given_up++;
+      if (failure?.code === 'Unavailable') counters.write_quorum_failures++;
+      job.end(failure);
+    }
+    return [];
+  }
+}
+
+function isOpen({ state }: Job): boolean {
+  return state !== 'ended';
+}
+
+/** A guess must not be the reason why a job is refused for mixing strict keys and others. */
+function withoutOtherGuesses(strict: StrictKeys, keys: readonly WantedKey[]): readonly WantedKey[] {
+  if (!keys.some(({ isGuess }) => isGuess)) return keys;
+  const isStrict = keys.some(({ address, isGuess }) => isGuess !== true && strict.covers(address));
+  return keys.filter(({ address, isGuess }) => isGuess !== true || strict.covers(address) === isStrict);
+}
+
+/** Why one batch cannot have these keys now. `address` is a key for which it may wait. */
+function strictHindrance(
+  strict: StrictKeys,
+  wanted: readonly WantedKey[],
+): { failure: Failure; address?: Address } | undefined {
+  const covered = wanted.filter(({ address }) => strict.covers(address));
+  if (covered.length === 0) return undefined;
+  if (covered.length < wanted.length) return { failure: BOTH_KINDS };
+  if (covered.length > TRANSACTION_KEYS_MAX) return { failure: TOO_MANY_STRICT };
+  for (const { address } of covered) {
+    const failure = strict.hindrance(address);
+    if (failure !== undefined) return { failure, address };
+  }
+  return undefined;
+}

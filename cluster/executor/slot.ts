@@ -1,0 +1,147 @@
+/** HOT PATH. A locked key within a batch: its object, and its live value once a command has needed that. */
+
+import type { Summary } from '../census/tally.js';
+import type { KeyHeld } from '../collections/data-type.js';
+import type { KeyContext } from '../collections/key-command.js';
+import { keyHeld } from '../collections/key-held.js';
+import type { LargeKey } from '../collections/large-collections.js';
+import { ManyRows } from '../collections/many-rows.js';
+import { OneRow } from '../collections/one-row.js';
+import type { RowSource } from '../collections/row-source.js';
+import type { Failure } from '../failure.js';
+import type { Target } from '../placement/target.js';
+import type { QuorumDependencies } from '../quorum/dependencies.js';
+import { placementOf } from '../quorum/key-placement.js';
+import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
+import { highestSeen, siblingsRefusal, successorOf } from '../quorum/successor.js';
+import { Address } from '../ring/address.js';
+import type { Applying } from '../updates/held.js';
+import type { ActorId } from '../version/actor.js';
+import { readActor } from '../version/actor.js';
+import type { ObjectBytes } from '../version/codec.js';
+import type { Written } from '../version/encoded.js';
+import { newestKind, siblingCount } from '../version/encoded.js';
+import { LARGE } from '../version/kinds.js';
+import type { Dot, VersionVector } from '../version/object.js';
+import { Peer } from '../wire/peer.js';
+import type { LockedKey } from './lock-set.js';
+
+export class Slot implements KeyContext, LargeKey {
+  readonly address: Address;
+  readonly key: LockedKey;
+  readonly leader: Target;
+  /** False: the key was locked only to be overwritten. */
+  readonly isRead: boolean;
+  readonly flushedUpTo: number;
+  /** The locked object with the writes of the batch, except those in the log of a live value. */
+  object: ObjectBytes | null;
+  /** The decoded form of `object`. Never an empty collection. */
+  oneRow: OneRow | undefined;
+  /** The collection under the locked header. It is the key's value only while `isManyRows`. */
+  manyRows: ManyRows | undefined;
+  summary: Summary | undefined;
+  leaderRows: RowSource | undefined;
+  /** Whether jobs ran on it before it was locked. */
+  isAssumed = false;
+  /** The time of the job that uses it. */
+  nowMs = 0;
+  readonly #quorum: QuorumDependencies;
+  #actorId: ActorId | undefined;
+  #held: KeyHeld | undefined;
+  #heldOf: ObjectBytes | null = null;
+  /** The last result of `current`. */
+  #encoded: { readonly live: OneRow; readonly version: number; readonly object: ObjectBytes } | undefined;
+
+  constructor(quorum: QuorumDependencies, key: LockedKey, leader: Target, isRead: boolean) {
+    this.#quorum = quorum;
+    this.address = key.address;
+    this.key = key;
+    this.leader = leader;
+    this.isRead = isRead;
+    this.object = key.object;
+    this.summary = key.summary;
+    this.flushedUpTo = quorum.replica.flushedUpTo(key.address.db);
+  }
+
+  get remoteLeader(): Peer | undefined {
+    return this.leader.peer;
+  }
+
+  get actorId(): ActorId {
+    this.#actorId ??= readActor(this.key.actor, 0);
+    return this.#actorId;
+  }
+
+  get place(): number {
+    return Math.max(
+      0,
+      placementOf(this.#quorum, this.address).targets.findIndex(({ id }) => id === this.leader.id),
+    );
+  }
+
+  /** Whether its database was flushed since it was locked. What is built on it must not be written. */
+  get isFlushed(): boolean {
+    return this.flushedUpTo !== this.#quorum.replica.flushedUpTo(this.address.db);
+  }
+
+  /** What `object` means, as of the first job that asked. */
+  get held(): KeyHeld {
+    if (this.#held === undefined || this.#heldOf !== this.object) {
+      this.#held = keyHeld(this.#quorum, this.address, this.object, this.nowMs);
+      this.#heldOf = this.object;
+    }
+    return this.#held;
+  }
+
+  get isManyRows(): boolean {
+    const { object } = this;
+    if (object === null || (siblingCount(object) === 1 && newestKind(object) !== LARGE)) return false;
+    return this.held.newest?.kind === LARGE;
+  }
+
+  /** The clock of the element rows. Complete once they are counted. */
+  get rowClock(): VersionVector {
+    return this.leaderRows?.clock() ?? this.#quorum.replica.elements.clock(this.address);
+  }
+
+  nextDot(): Dot {
+    return { actor: this.actorId, counter: this.#quorum.hybridClock.next() };
+  }
+
+  /** The object with all writes of the batch. The live value stays as it is. */
+  current(): ObjectBytes | null | Failure {
+    const live = this.oneRow;
+    live?.copyDeferred();
+    if (live === undefined || !live.isChanged) return this.object;
+    const { version } = live.log;
+    if (this.#encoded?.live === live && this.#encoded.version === version) return this.#encoded.object;
+    const object = this.successor(this.object, undefined, [live.encode()], live.lastDot.counter);
+    if (!('code' in object)) this.#encoded = { live, version, object };
+    return object;
+  }
+
+  /** The object after a write under the leader's actor. `counter` is for a single value; the default is a new one. */
+  successor(
+    before: ObjectBytes | null,
+    context: VersionVector | undefined,
+    written: readonly Written[],
+    counter?: number,
+  ): ObjectBytes | Failure {
+    const quorum = this.#quorum;
+    if (context !== undefined) quorum.hybridClock.observe(highestSeen(context));
+    const object = successorOf(quorum, before, context, written, this.key.actor, undefined, counter);
+    return object === undefined ? TOO_MANY_ACTORS : (siblingsRefusal(object, before, quorum.objectBytesMax) ?? object);
+  }
+
+  /** What an update needs to know of this node. */
+  applying(): Applying {
+    const { keyspaces } = this.#quorum;
+    return {
+      nowMs: this.nowMs,
+      newestDecides: keyspaces.ofRow(this.address).reconcile === 'newest',
+      actor: this.actorId,
+      absentEpoch: this.key.absentEpoch,
+      elementsSeen: () => this.rowClock,
+    };
+  }
+}

@@ -1,0 +1,37 @@
+import type { Placement } from '../../placement/placement.js';
+import type { Target } from '../../placement/target.js';
+import { Address } from '../../ring/address.js';
+import type { NodeId } from '../../ring/ring.js';
+import { Peer } from '../../wire/peer.js';
+import type { CaughtUpNodes, LeaderFencing } from '../dependencies.js';
+
+/** Work that starts once this node may act as the leader of a key. */
+export interface LeaderWaiter {
+  readonly address: Address;
+  begin(): void;
+  /** Another node leads the key. */
+  goesElsewhere(): void;
+}
+
+/** What the layers above use of leader eligibility (`leads.ts`). */
+export interface KnowsLeads extends CaughtUpNodes, LeaderFencing {
+  readonly isStopped: boolean;
+  /** HOT PATH. The leader of these keys. Undefined: none of their primaries is eligible. */
+  leadOf(placement: Placement): Target | undefined;
+  /** HOT PATH. Whether that node is known to be ineligible. */
+  isOut(id: NodeId): boolean;
+  /** HOT PATH. Whether this node leads these keys, and all reachable nodes know it. */
+  leads(placement: Placement): boolean;
+  /** Calls one of the waiter's methods, at once or when the other nodes have confirmed who leads its key. */
+  begin(waiter: LeaderWaiter): void;
+  /** After a stall, resolves when the other nodes have confirmed who leads. Undefined: there was none. */
+  whenBack(): Promise<void> | undefined;
+  /** The relay to a node that this one cannot reach. Undefined: there is none, or none is needed. */
+  via(id: NodeId): Peer | undefined;
+  /** Whether that node is caught up. */
+  hasAll(target: Target): boolean;
+  /** HOT PATH. Notices a stall of this node, also before any timer has run again. */
+  look(): void;
+  /** The local store fails: other nodes lead this node's keys for a while. */
+  stepBack(): void;
+}

@@ -1,0 +1,53 @@
+/** HOT PATH. The replicas and the leader of a key. */
+
+import type { Failure } from '../failure.js';
+import type { Placement } from '../placement/placement.js';
+import type { Target } from '../placement/target.js';
+import { countReachable, firstReachable } from '../placement/target.js';
+import { Address } from '../ring/address.js';
+import type { PlacementDependencies, QuorumDependencies } from './dependencies.js';
+
+type Placing = Pick<PlacementDependencies, 'keyspaces' | 'routes'>;
+type Leading = Pick<QuorumDependencies, 'keyspaces' | 'routes' | 'leads'>;
+
+export function placementOf({ keyspaces, routes }: Placing, address: Address): Placement {
+  return routes.placement(address.partition, keyspaces.ofRow(address).n);
+}
+
+export function isPrimary(node: Placing, address: Address): boolean {
+  return placementOf(node, address).isPrimary;
+}
+
+/** The first reachable primary that is not among `tried`; in a sloppy keyspace, otherwise the first such fallback. */
+export function coordinatorOf(node: Placing, address: Address, tried: readonly Target[]): Target | undefined {
+  const { targets, n } = placementOf(node, address);
+  return firstReachable(targets, node.keyspaces.ofRow(address).sloppy ? targets.length : n, tried);
+}
+
+/** The first eligible primary. If there is none, the first reachable node leads, and can run the commands that merge. */
+export function leaderOf(node: Leading, address: Address): Target | undefined {
+  return node.leads.leadOf(placementOf(node, address)) ?? coordinatorOf(node, address, []);
+}
+
+/** Whether this node is the key's leader, as far as it knows. */
+export function isLeader(node: Leading, address: Address): boolean {
+  const leader = leaderOf(node, address);
+  return leader !== undefined && leader.peer === undefined;
+}
+
+/** Why a write of the key would be refused now for lack of reachable replicas. */
+export function unreachableQuorum(node: Placing, address: Address): Failure | undefined {
+  const { w, sloppy } = node.keyspaces.ofRow(address);
+  const { targets, n } = placementOf(node, address);
+  const needed = Math.min(w, n);
+  const answered = countReachable(targets, 0, sloppy ? targets.length : n);
+  return answered < needed ? { code: 'WriteQuorumNotMet', answered, needed, attempted: false } : undefined;
+}
+
+/** The failure of a request that no node has taken. */
+export function noQuorum(node: Placing, address: Address, onlyReads: boolean): Failure {
+  const { r, w } = node.keyspaces.ofRow(address);
+  const { n } = placementOf(node, address);
+  if (onlyReads) return { code: 'ReadQuorumNotMet', answered: 0, needed: Math.min(r, n) };
+  return { code: 'WriteQuorumNotMet', answered: 0, needed: Math.min(w, n), attempted: false };
+}

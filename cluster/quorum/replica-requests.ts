@@ -1,0 +1,186 @@
+/** HOT PATH. Serves the reads and writes that other nodes send to this replica. */
+
+import type { Failure } from '../failure.js';
+import { type Durability, type LoadWaiter, REFUSED, STORED, type WriteWaiter } from '../replica/replica.js';
+import { mergeTogether } from '../replica/when-known.js';
+import type { Address } from '../ring/address.js';
+import type { NodeId } from '../ring/ring.js';
+import type { ObjectBytes } from '../version/codec.js';
+import { highestCounter, objectLength, sameObject, versionFingerprint } from '../version/encoded.js';
+import type { RowGroup } from '../version/row-group.js';
+import type { KeysExpected } from '../wire/messages.js';
+import type { Inbound, PeerRequests } from '../wire/peer-service.js';
+import type { QuorumDependencies } from './dependencies.js';
+import { refusesTime } from './impossible-time.js';
+import {
+  PUT_CLOCK_DRIFT,
+  PUT_LEADER_INELIGIBLE,
+  PUT_OVERLOADED,
+  PUT_STORE_FAILED,
+  PUT_STORED,
+  PUT_STORED_WITH_MORE,
+} from './put-status.js';
+
+export class ReplicaRequests implements Omit<PeerRequests, 'forward' | 'forwardTogether' | 'query'> {
+  readonly #node: QuorumDependencies;
+
+  constructor(node: QuorumDependencies) {
+    this.#node = node;
+  }
+
+  get ahead(): KeysExpected {
+    return this.#node.replica.ahead;
+  }
+
+  refusesLead(from: Inbound, requestId: number): boolean {
+    if (!this.#node.leads.isOut(from.peerId)) return false;
+    from.replyPut(requestId, PUT_LEADER_INELIGIBLE);
+    return true;
+  }
+
+  put(
+    from: Inbound,
+    requestId: number,
+    address: Address,
+    durability: Durability,
+    object: Buffer,
+    compares = false,
+  ): void {
+    if (this.#refuses(from, requestId, object)) return;
+    const waiter = new InboundPut(from, requestId);
+    const { replica } = this.#node;
+    const answer = replica.merge(address, object, durability, waiter);
+    if (compares && answer !== REFUSED) {
+      // A key that has to be loaded first counts as different.
+      const held = replica.peek(address);
+      if (held === undefined || held === null || !sameObject(held, object)) waiter.success = PUT_STORED_WITH_MORE;
+    }
+    if (answer === STORED) from.replyPut(requestId, waiter.success);
+  }
+
+  putHinted(
+    from: Inbound,
+    requestId: number,
+    target: NodeId,
+    address: Address,
+    durability: Durability,
+    object: Buffer,
+  ): void {
+    if (this.#refuses(from, requestId, object)) return;
+    const { hints, replica } = this.#node;
+    const waiter = new InboundPuts(from, requestId, 2);
+    // Two batches in any order. Nothing is acknowledged before both are stored, and one without the other does no harm:
+    // a hint without an object is dropped, and the orphan sweep finds an object without a hint.
+    if (replica.merge(address, object, durability, waiter) === STORED) waiter.stored(undefined);
+    if (hints.keep(target, address, durability, waiter) === STORED) waiter.stored(undefined);
+  }
+
+  putTogether(
+    from: Inbound,
+    requestId: number,
+    target: NodeId | undefined,
+    rows: RowGroup,
+    durability: Durability,
+  ): void {
+    const { addresses, objects } = rows;
+    if (objects.some((object) => this.#refuses(from, requestId, object))) return;
+    const { hints, replica } = this.#node;
+    const waiter = new InboundPuts(from, requestId, target === undefined ? 1 : 1 + addresses.length);
+    if (mergeTogether(replica, rows, durability, waiter) === STORED) waiter.stored(undefined);
+    if (target === undefined) return;
+    for (const address of addresses) {
+      if (hints.keep(target, address, durability, waiter) === STORED) waiter.stored(undefined);
+    }
+  }
+
+  get(from: Inbound, requestId: number, address: Address, fingerprint: number): void {
+    if (!this.#node.replica.serves(address.partition)) {
+      from.decline(requestId);
+      return;
+    }
+    const object = this.#node.replica.peek(address);
+    if (object === undefined) {
+      this.#node.replica.load(address, new InboundGet(from, requestId, fingerprint));
+    } else {
+      const held = object === null ? 0 : this.#node.replica.fingerprint(address, object);
+      replyWith(from, requestId, fingerprint, object, held);
+    }
+  }
+
+  /** Whether the object comes from the future, and the asker was told so. */
+  #refuses(from: Inbound, requestId: number, object: Buffer): boolean {
+    const counter = highestCounter(object);
+    if (refusesTime(this.#node, counter, from.peerId)) {
+      from.replyPut(requestId, PUT_CLOCK_DRIFT);
+      return true;
+    }
+    this.#node.hybridClock.observe(counter);
+    return false;
+  }
+}
+
+/** Waits until objects and hints are stored. */
+class InboundPuts implements WriteWaiter {
+  readonly #from: Inbound;
+  readonly #requestId: number;
+  #awaited: number;
+  #failure: Failure | undefined;
+
+  /** `awaited`: how often `stored` will be called. */
+  constructor(from: Inbound, requestId: number, awaited: number) {
+    this.#from = from;
+    this.#requestId = requestId;
+    this.#awaited = awaited;
+  }
+
+  stored(failure: Failure | undefined): void {
+    this.#failure ??= failure;
+    if (--this.#awaited === 0) this.#from.replyPut(this.#requestId, putStatus(this.#failure));
+  }
+}
+
+class InboundPut implements WriteWaiter {
+  /** The status if all goes well. */
+  success = PUT_STORED;
+  readonly #from: Inbound;
+  readonly #requestId: number;
+
+  constructor(from: Inbound, requestId: number) {
+    this.#from = from;
+    this.#requestId = requestId;
+  }
+
+  stored(failure: Failure | undefined): void {
+    this.#from.replyPut(this.#requestId, failure === undefined ? this.success : putStatus(failure));
+  }
+}
+
+class InboundGet implements LoadWaiter {
+  readonly #from: Inbound;
+  readonly #requestId: number;
+  readonly #fingerprint: number;
+
+  constructor(from: Inbound, requestId: number, fingerprint: number) {
+    this.#from = from;
+    this.#requestId = requestId;
+    this.#fingerprint = fingerprint;
+  }
+
+  loaded(failure: Failure | undefined, object: ObjectBytes | undefined): void {
+    if (failure !== undefined) this.#from.decline(this.#requestId);
+    else if (object === undefined) replyWith(this.#from, this.#requestId, this.#fingerprint, null, 0);
+    else replyWith(this.#from, this.#requestId, this.#fingerprint, object, versionFingerprint(object));
+  }
+}
+
+/** `asked` and `held` are fingerprints. 0: no object. */
+function replyWith(from: Inbound, requestId: number, asked: number, object: ObjectBytes | null, held: number): void {
+  if (asked === held) from.replyGet(requestId, true, undefined, 0);
+  else if (object === null) from.replyGet(requestId, false, undefined, 0);
+  else from.replyGet(requestId, false, object, objectLength(object));
+}
+
+function putStatus(failure: Failure | undefined): number {
+  if (failure === undefined) return PUT_STORED;
+  return failure.code === 'Overloaded' ? PUT_OVERLOADED : PUT_STORE_FAILED;
+}

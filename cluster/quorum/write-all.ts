@@ -1,0 +1,98 @@
+/**
+ * Replicates the final objects of a batch. Once a part of a multi-key batch is written, all of it must be: a failed write is retried, also
+ * after the client has been told that the outcome is in doubt. Merging a final object twice changes nothing.
+ */
+
+import type { Failure } from '../failure.js';
+import { Address } from '../ring/address.js';
+import type { ObjectBytes } from '../version/codec.js';
+import { newestLiveSibling } from '../version/encoded.js';
+import type { QuorumDependencies } from './dependencies.js';
+import { isPrimary } from './key-placement.js';
+import { ANSWER_WITHIN_MS, WRITE_AGAIN_MS, WRITE_MS_MAX } from './limits.js';
+import { mayHaveWritten, ofPart } from './outcome.js';
+import { areOneStep, replicate } from './replicate.js';
+import type { Policy, RowPut } from './row-put.js';
+import { madeRow } from './row-put.js';
+
+/** A final object for a row. */
+export interface FinalRow {
+  readonly address: Address;
+  readonly object: ObjectBytes;
+}
+
+/**
+ * - `key`: single-key jobs, written by their leader, without retries.
+ * - `led`: this node leads all keys, and stops if another node does by now.
+ * - `whole`: the whole batch, written without its leader.
+ * - `part`: other nodes write the rest of the batch, so this part is never abandoned.
+ */
+export type WriteScope = 'key' | 'led' | 'whole' | 'part';
+
+/** Where the rows are. `local`: every read at this node includes them. `elsewhere`: other replicas may have what this one lacks. */
+export type WriteProgress = 'nowhere' | 'local' | 'elsewhere';
+
+type Done = (failure: Failure | undefined) => void;
+
+/** Calls `done` once with the outcome, and `progressed` once, as soon as the keys may be unlocked. */
+export function writeAll(
+  node: QuorumDependencies,
+  rows: readonly FinalRow[],
+  scope: WriteScope,
+  done: Done,
+  progressed: (progress: WriteProgress) => void = () => undefined,
+): void {
+  const { clock, timers } = node.world;
+  const startedUs = clock.monotonicUs();
+  const puts = rows.map(({ address, object }) => madeRow(address, object));
+  const isHere = scope === 'key' || puts.every(({ address }) => isPrimary(node, address));
+  const steps = scope === 'key' || (isHere && areOneStep(node, puts)) ? [puts] : deletionsLast(puts);
+  let [isAnswered, hasProgressed, storedCount] = [false, false, 0];
+  const answer: Done = (failure) => {
+    if (!isAnswered) done(failure);
+    isAnswered = true;
+  };
+  const progress = (state: WriteProgress): void => {
+    if (hasProgressed) return;
+    hasProgressed = true;
+    progressed(state);
+  };
+  const policy: Policy = {
+    isDue: scope === 'part',
+    asLeader: isHere && (scope === 'key' || scope === 'led'),
+    isSeparable: scope === 'key',
+  };
+  const storedLocally = (count: number): void => {
+    storedCount += count;
+    if (isHere && storedCount === puts.length) progress('local');
+  };
+  const write = (at: number, isFirstTry: boolean): void => {
+    const step = steps[at];
+    if (step === undefined) {
+      progress('elsewhere');
+      answer(undefined);
+      return;
+    }
+    replicate(node, step, isFirstTry ? { ...policy, storedLocally } : policy, (failure) => {
+      if (failure === undefined) return write(at + 1, true);
+      const isOneWrite = scope === 'key' || step.length === 1 || areOneStep(node, step);
+      const isNothing = scope !== 'part' && at === 0 && isFirstTry && isOneWrite && !mayHaveWritten(failure);
+      const isFinal =
+        isNothing || scope === 'key' || (failure.code === 'WriteQuorumNotMet' && failure.isLedElsewhere === true);
+      const elapsedMs = (clock.monotonicUs() - startedUs) / 1000;
+      if (isFinal || elapsedMs > ANSWER_WITHIN_MS || node.leads.isStopped) {
+        progress(isNothing ? 'nowhere' : 'elsewhere');
+        answer(isNothing ? failure : ofPart(failure));
+      }
+      if (!isFinal && elapsedMs < WRITE_MS_MAX && !node.leads.isStopped)
+        timers.after(WRITE_AGAIN_MS, () => write(at, false));
+    });
+  };
+  write(0, true);
+}
+
+/** Deletions are written only after everything else, so that a value that moves to another key is never lost. */
+function deletionsLast(rows: readonly RowPut[]): (readonly RowPut[])[] {
+  const isDeletion = ({ made }: RowPut): boolean => made !== undefined && newestLiveSibling(made, 0) < 0;
+  return [rows.filter((row) => !isDeletion(row)), rows.filter(isDeletion)].filter(({ length }) => length > 0);
+}

@@ -1,0 +1,32 @@
+import { Databases } from '../databases/databases.js';
+import { Executor } from '../executor/executor.js';
+import { LockTable } from '../executor/lock-table.js';
+import type { StrictKeys } from '../executor/strict-keys.js';
+import type { QuorumDependencies } from '../quorum/dependencies.js';
+import { Lateness } from '../wire/forward-stamp.js';
+import { LongAnswers } from './long-answers.js';
+import { RequestBatcher } from './request-batcher.js';
+
+/** Times and identity for the requests that nodes forward to each other. */
+export interface Forwarding {
+  /** A random number of this process. */
+  readonly process: number;
+  /** How long after it was sent a request may still start at another node. */
+  readonly withinMs: number;
+  readonly lateness: Lateness;
+}
+
+/** What sends requests to the node that runs them, and serves those of other nodes. */
+export interface RoutingDependencies {
+  readonly quorum: QuorumDependencies;
+  readonly executor: Executor;
+  readonly table: LockTable;
+  readonly forwarding: Forwarding;
+  readonly longAnswers: LongAnswers;
+}
+
+export interface SessionDependencies extends RoutingDependencies {
+  readonly batcher: RequestBatcher;
+  readonly strict: StrictKeys;
+  readonly databases: Pick<Databases, 'stored'>;
+}

@@ -1,0 +1,112 @@
+/** HOT PATH. Serves all requests of peers: those to this replica, the forwarded ones, and queries. */
+
+import { NOT_LEADER } from '../executor/job.js';
+import type { StrictKeys } from '../executor/strict-keys.js';
+import { IS_STRICT } from '../executor/strict-keys.js';
+import type { Failure } from '../failure.js';
+import { isLeader } from '../quorum/key-placement.js';
+import { isNothingDone } from '../quorum/outcome.js';
+import { ReplicaRequests } from '../quorum/replica-requests.js';
+import { MalformedFields } from '../wire/byte-fields.js';
+import { decodeStamp, STAMP_BYTES } from '../wire/forward-stamp.js';
+import type { Inbound, PeerRequests } from '../wire/inbound-link.js';
+import { Queries } from '../wire/queries.js';
+import { QuietLog } from '../wire/quiet-log.js';
+import type { RoutingDependencies } from './dependencies.js';
+import type { ForwardedReply, ForwardedRequest } from './forwarded.js';
+import { bareReply, boundsFault, decodeRequest, decodeRequests, encodeReply } from './forwarded.js';
+import { ANSWERS_MEMORY_BYTES } from './limits.js';
+import { acceptsForwarded, coordinate, runAtLeader } from './serve.js';
+
+/** Replies are copied when they are sent. */
+const REPLY_MEMORY = Buffer.allocUnsafeSlow(ANSWERS_MEMORY_BYTES);
+
+type Decode = (rest: Buffer, partitionCount: number) => ForwardedRequest[];
+
+export interface InboundDependencies extends RoutingDependencies {
+  readonly strict: Pick<StrictKeys, 'covers'>;
+  readonly valueBytesMax: number;
+}
+
+export class InboundRequests extends ReplicaRequests implements PeerRequests {
+  readonly #node: InboundDependencies;
+  readonly #queries: Queries;
+  /** A broken peer must not fill the disk with log lines. */
+  readonly #quietLog: QuietLog;
+
+  constructor(node: InboundDependencies, queries: Queries) {
+    super(node.quorum);
+    this.#node = node;
+    this.#queries = queries;
+    this.#quietLog = new QuietLog(node.quorum.world.clock, node.quorum.world.log);
+  }
+
+  forward(from: Inbound, requestId: number, body: Buffer): void {
+    this.#take(from, requestId, 1, body, (rest, partitionCount) => [decodeRequest(rest, partitionCount)]);
+  }
+
+  forwardTogether(from: Inbound, firstId: number, count: number, body: Buffer): void {
+    this.#take(from, firstId, count, body, (rest, partitionCount) => decodeRequests(rest, count, partitionCount));
+  }
+
+  query(from: Inbound, requestId: number, body: Buffer): void {
+    this.#queries.answer(from.peerId, body, (reply) => from.replyForward(requestId, reply), from.remoteAddress);
+  }
+
+  /** Starts the `count` requests that follow the stamp of `body`. Each is answered by itself, so none waits for another. */
+  #take(from: Inbound, firstId: number, count: number, body: Buffer, decode: Decode): void {
+    const { replica, routes, world } = this.#node.quorum;
+    const stamp = decodeStamp(body);
+    let requests: ForwardedRequest[];
+    try {
+      if (stamp === undefined) throw new MalformedFields('it is without its stamp');
+      requests = decode(body.subarray(STAMP_BYTES), routes.partitionCount);
+    } catch (error) {
+      if (!(error instanceof MalformedFields)) throw error;
+      for (let at = 0; at < count; at++) this.#refuse(from, (firstId + at) >>> 0, error.message);
+      return;
+    }
+    const leftUs = this.#node.forwarding.lateness.leftUs(from.peerId, stamp);
+    const notAfterUs = world.clock.monotonicUs() + leftUs;
+    if (count > 1) {
+      for (const { address } of requests) replica.ahead.expectRow(address);
+      replica.ahead.fetch();
+    }
+    for (let at = 0; at < count; at++) this.#start(from, (firstId + at) >>> 0, requests[at], notAfterUs, leftUs < 0);
+  }
+
+  #start(from: Inbound, requestId: number, request: ForwardedRequest, notAfterUs: number, isLate: boolean): void {
+    const node = this.#node;
+    const { quorum } = node;
+    const { address, kind } = request;
+    const fault = boundsFault(request, node.valueBytesMax);
+    if (fault !== undefined) return this.#refuse(from, requestId, fault);
+    if (isLate && kind !== 'get') {
+      quorum.counters.late_forwards++;
+      return from.decline(requestId);
+    }
+    const answer = (reply: ForwardedReply): void => {
+      if (reply.failure === NOT_LEADER) return from.decline(requestId);
+      const failure = kind === 'modify' && reply.failure && onTheWire(reply.failure, quorum.keyspaces.ofRow(address).w);
+      from.replyForward(requestId, encodeReply(failure ? bareReply(failure) : reply, REPLY_MEMORY));
+    };
+    if (node.strict.covers(address)) return answer(bareReply(IS_STRICT));
+    // Otherwise the two nodes disagree about the ring or about who is reachable, and the sender tries again.
+    if (!(kind === 'modify' ? isLeader(quorum, address) : acceptsForwarded(quorum, address)))
+      return from.decline(requestId);
+    quorum.counters.forwarded_here++;
+    if (kind === 'modify') runAtLeader(node, request, answer, notAfterUs);
+    else coordinate(node, request, answer, notAfterUs);
+  }
+
+  #refuse(from: Inbound, requestId: number, reason: string): void {
+    this.#quietLog.warn(`${from.peerId} ${reason}`, { peer: from.peerId, reason }, 'a forwarded request was refused');
+    from.decline(requestId);
+  }
+}
+
+/** In a reply, a store failure means that something may be written. One that has written nothing becomes a failed quorum. */
+function onTheWire(failure: Failure, w: number): Failure {
+  if (failure.code !== 'StoreFailed' || !isNothingDone(failure)) return failure;
+  return { code: 'WriteQuorumNotMet', answered: 0, needed: w, attempted: false };
+}

@@ -1,0 +1,71 @@
+/**
+ * Adds up increments of one key that a client sends while another change of the key is under way. One after the other,
+ * each would take two round trips. As one change they take two together, and each gets the value that it would have
+ * got.
+ */
+import type { Failure } from '../failure.js';
+import type { Address } from '../ring/address.js';
+import type { Increment } from '../updates/increment.js';
+import type { ObjectBytes } from '../version/codec.js';
+import { INCREMENTS_SUMMED_MAX } from './limits.js';
+
+/** Receives the new value, and the object after all increments of the sum. */
+export type IncrementAnswer = (
+  failure: Failure | undefined,
+  applied: boolean,
+  value: Buffer | undefined,
+  object: ObjectBytes | undefined,
+) => void;
+
+/** Larger sums are not combined, so that the arithmetic needs no checks. */
+const SUM_MAX = BigInt(Number.MAX_SAFE_INTEGER);
+
+export class IncrementSum {
+  /** All increments as one change. */
+  change: Increment;
+  readonly #parts: { readonly change: Increment; readonly answer: IncrementAnswer }[];
+
+  constructor(
+    readonly address: Address,
+    change: Increment,
+    answer: IncrementAnswer,
+  ) {
+    this.change = change;
+    this.#parts = [{ change, answer }];
+  }
+
+  /**
+   * Adds an increment if possible. Only integers with the same sign are combined: then no value in between can overflow
+   * unless the first or the last does.
+   */
+  takes(change: Increment, answer: IncrementAnswer): boolean {
+    const { by, isFloat } = this.change;
+    const units = by.units + change.by.units;
+    if (isFloat || change.isFloat || this.#parts.length === INCREMENTS_SUMMED_MAX) return false;
+    if (by.units < 0n !== change.by.units < 0n || units > SUM_MAX || units < -SUM_MAX) return false;
+    this.change = { ...change, by: { units, scale: 0 } };
+    this.#parts.push({ change, answer });
+    return true;
+  }
+
+  /**
+   * Reports the result to each increment. If the number does not allow the whole sum, it returns the increments
+   * instead, to be tried one by one: the first ones may still fit.
+   */
+  ended(failure: Failure | undefined, value: Buffer | undefined, object: ObjectBytes | undefined): IncrementSum[] {
+    const [only] = this.#parts;
+    if (this.#parts.length === 1) {
+      only?.answer(failure, failure === undefined, value, object);
+      return [];
+    }
+    if (failure?.code === 'NotApplicable') {
+      return this.#parts.map(({ change, answer }) => new IncrementSum(this.address, change, answer));
+    }
+    let reached = value === undefined ? 0n : BigInt(value.toString('latin1')) - this.change.by.units;
+    for (const { change, answer } of this.#parts) {
+      reached += change.by.units;
+      answer(failure, failure === undefined, value && Buffer.from(String(reached), 'latin1'), object);
+    }
+    return [];
+  }
+}

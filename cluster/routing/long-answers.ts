@@ -1,0 +1,147 @@
+/**
+ * Answers that are too long for a frame, such as all fields of a large hash, or that take long to make. The node that makes one keeps it, and
+ * the node of the client fetches it in pieces.
+ *
+ * ```
+ *   instead of the answers:   u32 0xffffffff | node 20 | id u64 | length u64       behind their counter
+ *                             length 0: the reply is still being made, and one byte stands for it until then
+ * ```
+ */
+import { ask } from '../background/peer-calls.js';
+import { encodeRestQuestion } from '../collections/summary-message.js';
+import type { Timers } from '../ports/timers.js';
+import type { NodeId } from '../ring/ring.js';
+import { FieldReader, FieldWriter, readable } from '../wire/byte-fields.js';
+import type { Peer } from '../wire/peer.js';
+import { QUERY_KIND } from '../wire/queries.js';
+import { decodeReply, encodeReply, type ForwardedReply } from './forwarded.js';
+import { ANSWER_KEPT_MS, ANSWER_PIECE_BYTES, ANSWERS_KEPT_BYTES_MAX, POLL_MS_MIN, RESEND_MS } from './limits.js';
+
+const COUNTER_BYTES = 8;
+const NODE_ID_BYTES = 20;
+const MARK = 0xffffffff;
+const MARKED_BYTES = COUNTER_BYTES + 4 + NODE_ID_BYTES + 16;
+const LENGTH_BYTES = 8;
+const NOT_YET = Buffer.of(0);
+const NO_COUNTER = Buffer.alloc(COUNTER_BYTES);
+
+export const NO_ROOM_FOR_ANSWERS = 'too many long answers are under way';
+
+export class LongAnswers {
+  readonly #timers: Timers;
+  readonly self: NodeId;
+  readonly #kept = new Map<number, Buffer>();
+  #lastId = 0;
+  #bytes = 0;
+
+  constructor(timers: Timers, self: NodeId) {
+    this.#timers = timers;
+    this.self = self;
+  }
+
+  /** Tells by `answer` that the reply comes later. To be given that reply once. */
+  later(answer: (reply: ForwardedReply) => void): (reply: ForwardedReply) => void {
+    const id = ++this.#lastId;
+    this.#kept.set(id, NOT_YET);
+    this.#bytes += NOT_YET.length;
+    answer({ failure: undefined, applied: false, previous: this.#mark(id, NO_COUNTER, 0), object: undefined });
+    return (reply) => {
+      this.#forget(id);
+      this.#keep(id, Buffer.from(encodeReply(reply)));
+    };
+  }
+
+  /** `answers` themselves if they are short, otherwise where they are. Undefined: there is no room for more. */
+  short(answers: Buffer): Buffer | undefined {
+    if (answers.length <= ANSWER_PIECE_BYTES) return answers;
+    if (this.#bytes + answers.length > ANSWERS_KEPT_BYTES_MAX) return undefined;
+    const id = ++this.#lastId;
+    this.#keep(id, answers);
+    return this.#mark(id, answers, answers.length);
+  }
+
+  #keep(id: number, answers: Buffer): void {
+    this.#kept.set(id, answers);
+    this.#bytes += answers.length;
+    this.#timers.after(ANSWER_KEPT_MS, () => this.#forget(id));
+  }
+
+  #mark(id: number, answers: Buffer, length: number): Buffer {
+    const writer = new FieldWriter(MARKED_BYTES).raw(answers.subarray(0, COUNTER_BYTES)).u32(MARK);
+    return writer.hex(this.self, NODE_ID_BYTES).u64(id).u64(length).finish();
+  }
+
+  /** Some bytes of a kept answer. None: it is not there any more. */
+  piece(id: number, from: number): Buffer {
+    const answers = this.#kept.get(id);
+    const to = from + ANSWER_PIECE_BYTES;
+    if (answers !== undefined && answers !== NOT_YET && to >= answers.length) this.#forget(id);
+    return answers?.subarray(from, to) ?? Buffer.alloc(0);
+  }
+
+  #forget(id: number): void {
+    this.#bytes -= this.#kept.get(id)?.length ?? 0;
+    this.#kept.delete(id);
+  }
+}
+
+/** Whether `answers` only says where they are. */
+export function areElsewhere(answers: Buffer): boolean {
+  return answers.length === MARKED_BYTES && answers.readUInt32LE(COUNTER_BYTES) === MARK;
+}
+
+/** Whether `answers` says that the reply is still being made. */
+export function comeLater(answers: Buffer): boolean {
+  return areElsewhere(answers) && answers.readBigUInt64LE(MARKED_BYTES - LENGTH_BYTES) === 0n;
+}
+
+/** Waits for a reply that is still being made. Undefined: its node has gone, or has answered badly. */
+export async function awaitReply(
+  answers: Buffer,
+  peerOf: (id: NodeId) => Peer | undefined,
+  timers: Timers,
+): Promise<ForwardedReply | undefined> {
+  const reader = new FieldReader(answers.subarray(COUNTER_BYTES + 4));
+  const peer = peerOf(reader.hex(NODE_ID_BYTES) as NodeId);
+  const id = reader.u64();
+  const pieces: Buffer[] = [];
+  let from = 0;
+  let pauseMs = POLL_MS_MIN;
+  while (peer?.reachable() === true) {
+    const piece = await ask(peer, QUERY_KIND.collection, encodeRestQuestion(id, from));
+    if (piece === 'timeout') continue;
+    if (typeof piece === 'string' || (piece.length === 0 && from === 0)) return undefined;
+    if (from === 0 && piece.equals(NOT_YET)) {
+      await new Promise<void>((resolve) => void timers.after(pauseMs, resolve));
+      pauseMs = Math.min(RESEND_MS, 2 * pauseMs);
+      continue;
+    }
+    pieces.push(piece);
+    from += piece.length;
+    if (piece.length < ANSWER_PIECE_BYTES) return readable(() => decodeReply(Buffer.concat(pieces)));
+  }
+  return undefined;
+}
+
+/** Fetches answers that are elsewhere. Undefined: they are not there any more, or the node has gone. */
+export async function fetchAnswers(
+  answers: Buffer,
+  own: LongAnswers,
+  peerOf: (id: NodeId) => Peer | undefined,
+): Promise<Buffer | undefined> {
+  const reader = new FieldReader(answers.subarray(COUNTER_BYTES + 4));
+  const node = reader.hex(NODE_ID_BYTES) as NodeId;
+  const peer = peerOf(node);
+  const [id, length] = [reader.u64(), reader.u64()];
+  const pieces: Buffer[] = [];
+  for (let from = 0; from < length; ) {
+    const piece =
+      node === own.self
+        ? own.piece(id, from)
+        : peer && (await ask(peer, QUERY_KIND.collection, encodeRestQuestion(id, from)));
+    if (piece === undefined || typeof piece === 'string' || piece.length === 0) return undefined;
+    pieces.push(piece);
+    from += piece.length;
+  }
+  return Buffer.concat(pieces);
+}

@@ -1,0 +1,157 @@
+/**
+ * HOT PATH. Sends single-key jobs to their leaders: one frame per leader and tick, with a separate reply for each request. The commands of
+ * all clients on one key become one request, and clients that send the same long read share its answer.
+ */
+
+import { requestBytes } from '../collections/key-command.js';
+import { forwardThrough } from '../quorum/eligibility/relay.js';
+import { isLeader } from '../quorum/key-placement.js';
+import { Address } from '../ring/address.js';
+import type { Change } from '../updates/change.js';
+import { FieldWriter } from '../wire/byte-fields.js';
+import { encodeStamp } from '../wire/forward-stamp.js';
+import { Peer } from '../wire/peer.js';
+import type { ClientCommand } from './commands-request.js';
+import { CommandsRequest } from './commands-request.js';
+import type { RoutingDependencies } from './dependencies.js';
+import type { ForwardedReply } from './forwarded.js';
+import { appendRequest, changeBytes, encodeRequest } from './forwarded.js';
+import type { Carrier } from './leader-request.js';
+import { LeaderRequest, UpdateRequest } from './leader-request.js';
+import { FRAME_BYTES_FULL, FRAME_REQUESTS_MAX, REQUESTS_IN_FLIGHT_MAX } from './limits.js';
+
+/** Starts the queue names of reads. No address name has such a character. */
+const READ = '\u0100';
+const FRAME_BYTES_EXPECTED = 1024;
+
+/** The commands for one key, or the identical reads of it. */
+interface CommandQueue {
+  readonly name: string;
+  readonly waiting: CommandsRequest[];
+  inFlight: number;
+  isDue: boolean;
+}
+
+interface Frame {
+  readonly leader: Peer;
+  readonly sentUs: number;
+  readonly writer: FieldWriter;
+  readonly requests: LeaderRequest[];
+}
+
+export class RequestBatcher implements Carrier {
+  readonly node: RoutingDependencies;
+  readonly #queues = new Map<string, CommandQueue>();
+  /** What is sent at the end of this tick. */
+  #due: CommandQueue[] = [];
+  #frames: Frame[] = [];
+  #isFlushDue = false;
+
+  constructor(node: RoutingDependencies) {
+    this.node = node;
+  }
+
+  /** Requests that are in flight together may run in any order. */
+  update(address: Address, change: Change, done: (reply: ForwardedReply) => void): void {
+    new UpdateRequest(this, address, change, done).start();
+  }
+
+  /** The commands run in order. `isShared`: it is one read, whose answer other clients may get too. */
+  commands(address: Address, commands: readonly ClientCommand[], isShared: boolean): void {
+    const { name } = address;
+    if (isShared) {
+      const queue = this.#queueOf(
+        `${READ}${name.length} ${name}${requestBytes(commands[0].request).toString('latin1')}`,
+      );
+      if (queue.waiting.length === 0) this.#enqueue(queue, address, commands);
+      else queue.waiting[0].share(commands);
+    } else if (commands.some(({ onlyReads }) => onlyReads) || isLeader(this.node.quorum, address)) {
+      // The answers of reads may be long, and should hold up no others. The local executor batches by itself.
+      new CommandsRequest(this, address, commands).start();
+    } else {
+      const queue = this.#queueOf(name);
+      if (queue.waiting.at(-1)?.takes(commands) !== true) this.#enqueue(queue, address, commands);
+    }
+  }
+
+  carry(request: LeaderRequest, leader: Peer, via: Peer | undefined): void {
+    const { routes, world } = this.node.quorum;
+    if (via !== undefined || changeBytes(request.change) >= FRAME_BYTES_FULL)
+      return this.#sendAlone(request, leader, via);
+    const hasRoom = ({ leader: to, requests, writer }: Frame): boolean =>
+      to === leader && requests.length < FRAME_REQUESTS_MAX && writer.length < FRAME_BYTES_FULL;
+    let frame = this.#frames.find(hasRoom);
+    if (frame === undefined) {
+      const sentUs = world.clock.monotonicUs();
+      frame = { leader, sentUs, writer: new FieldWriter(FRAME_BYTES_EXPECTED).raw(this.#stamp(sentUs)), requests: [] };
+      this.#frames.push(frame);
+      this.#planFlush();
+    }
+    appendRequest(frame.writer, request, routes.partitionCount);
+    frame.requests.push(request);
+    request.sentUs = frame.sentUs;
+  }
+
+  #sendAlone(request: LeaderRequest, leader: Peer, via: Peer | undefined): void {
+    const { routes, world } = this.node.quorum;
+    request.sentUs = world.clock.monotonicUs();
+    const body = encodeRequest(request, routes.partitionCount, this.#stamp(request.sentUs));
+    if (via === undefined) return leader.forward(request, body);
+    void forwardThrough(via, leader.id, body).then((reply) => {
+      if (typeof reply === 'string') request.failed(leader, reply);
+      else request.forwardReplied(leader, reply);
+    });
+  }
+
+  #stamp(sentUs: number): Buffer {
+    const { process, withinMs } = this.node.forwarding;
+    return encodeStamp({ process, sentUs, withinMs });
+  }
+
+  #queueOf(name: string): CommandQueue {
+    let queue = this.#queues.get(name);
+    if (queue === undefined) {
+      queue = { name, waiting: [], inFlight: 0, isDue: false };
+      this.#queues.set(name, queue);
+    }
+    return queue;
+  }
+
+  #enqueue(queue: CommandQueue, address: Address, commands: readonly ClientCommand[]): void {
+    const ended = (): void => {
+      queue.inFlight--;
+      this.#advance(queue);
+    };
+    queue.waiting.push(new CommandsRequest(this, address, commands, ended));
+    this.#advance(queue);
+  }
+
+  #advance(queue: CommandQueue): void {
+    if (queue.isDue || queue.inFlight >= REQUESTS_IN_FLIGHT_MAX) return;
+    if (queue.waiting.length > 0) {
+      queue.isDue = true;
+      this.#due.push(queue);
+      this.#planFlush();
+    } else if (queue.inFlight === 0) this.#queues.delete(queue.name);
+  }
+
+  #planFlush(): void {
+    if (!this.#isFlushDue) this.node.quorum.world.timers.endOfTurn(this.#flush);
+    this.#isFlushDue = true;
+  }
+
+  readonly #flush = (): void => {
+    for (const queue of this.#due.splice(0)) {
+      queue.isDue = false;
+      queue.inFlight++;
+      queue.waiting.shift()?.start();
+      if (queue.waiting.length > 0) this.#advance(queue);
+    }
+    this.#isFlushDue = false;
+    if (this.#due.length > 0) this.#planFlush();
+    for (const { leader, requests, writer } of this.#frames.splice(0)) {
+      if (leader.reachable()) leader.forwardTogether(requests, writer.finish());
+      else for (const request of requests) request.failed(leader, 'refused');
+    }
+  };
+}
