@@ -139,12 +139,10 @@ export class LiveServer {
     });
     answerStatus(server);
     const listener = new ClientListener(world, clients, limits, new Dispatcher(server, commands));
-    receiveScripts(server, () => listener.standIn());
     const port = await listener.listen({ bind: ['127.0.0.1'], port: config.port, backlog: 16 });
     const live = new LiveServer(port, server);
     live.#closers.push(
       () => listener.close(GRACE_MS),
-      () => node.guests.close(),
       () => security.close(),
       () => server.close(),
       () => node.close(),

@@ -4,8 +4,8 @@ import { Evictor } from '../../../cluster/eviction/evictor.js';
 import type { EvictionPolicy } from '../../../cluster/memory/eviction-policy.js';
 import { joinBytes } from '../../../cluster/version/encoded.js';
 import { addressAt } from '../address-at.js';
-import { valuesOf } from '../coordinator/fake-peer.js';
-import { actorNamed, counterAt, objectWith, ScriptedNode } from '../coordinator/scripted-node.js';
+import { valuesOf } from '../fake-peer.js';
+import { actorNamed, counterAt, objectWith, ScriptedNode } from '../scripted-node.js';
 
 const MEMORY_BYTES = 200_000;
 const VALUE = 'v'.repeat(800);

@@ -2,7 +2,7 @@ import test from 'ava';
 import { slotOf } from '../../../cluster/ring/slots.js';
 import { addressAt } from '../address-at.js';
 import { LiveServer } from '../commands/live-server.js';
-import { partitionOfSlot } from '../coordinator/scripted-node.js';
+import { partitionOfSlot } from '../scripted-node.js';
 
 const MEMORY_BYTES = 8 * 1024 * 1024;
 const KEYS = 50_000;

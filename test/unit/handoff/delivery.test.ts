@@ -1,7 +1,7 @@
 import test from 'ava';
 import { BUFFER, FSYNC, LOG } from '../../../cluster/replica/replica.js';
-import { valuesOf } from '../coordinator/fake-peer.js';
-import { SLOT_OF_OTHERS } from '../coordinator/scripted-node.js';
+import { valuesOf } from '../fake-peer.js';
+import { SLOT_OF_OTHERS } from '../scripted-node.js';
 import { acknowledge, HandoffBench, sentTo } from './handoff-bench.js';
 
 test('what a fallback took is delivered when its target can be reached, and leaves after the acknowledgement', async (t) => {

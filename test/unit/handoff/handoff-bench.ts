@@ -7,7 +7,8 @@ import type { Slot } from '../../../cluster/ring/slots.js';
 import type { MemoryDisk } from '../../../cluster/storage/memory-store.js';
 import type { ObjectBytes } from '../../../cluster/version/codec.js';
 import { addressAt } from '../address-at.js';
-import { type FakePeer, FakePeers, type SentPut } from '../coordinator/fake-peer.js';
+import { type FakePeer, FakePeers, type SentPut } from '../fake-peer.js';
+import { Acknowledgement } from '../replica/opened-replica.js';
 import {
   actorNamed,
   counterAt,
@@ -17,8 +18,7 @@ import {
   type ScriptedOptions,
   SLOT_OF_OTHERS,
   SLOT_OF_OWN,
-} from '../coordinator/scripted-node.js';
-import { Acknowledgement } from '../replica/opened-replica.js';
+} from '../scripted-node.js';
 
 export interface BenchOptions extends ScriptedOptions {
   readonly hints?: Partial<HintOptions>;

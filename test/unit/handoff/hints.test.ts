@@ -3,8 +3,8 @@ import { BUFFER, FSYNC, LOG } from '../../../cluster/replica/replica.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import { hintKey, STORAGE_KIND } from '../../../cluster/storage/layout.js';
 import { addressAt } from '../address-at.js';
-import { valuesOf } from '../coordinator/fake-peer.js';
-import { partitionOfSlot, SLOT_OF_OTHERS } from '../coordinator/scripted-node.js';
+import { valuesOf } from '../fake-peer.js';
+import { partitionOfSlot, SLOT_OF_OTHERS } from '../scripted-node.js';
 import { acknowledge, HandoffBench, sentTo } from './handoff-bench.js';
 
 const PARTITION = partitionOfSlot(SLOT_OF_OTHERS);

@@ -2,15 +2,8 @@ import test from 'ava';
 import { decodeObject, encodeObject } from '../../../cluster/version/codec.js';
 import { versionFingerprint } from '../../../cluster/version/encoded.js';
 import { addressAt } from '../address-at.js';
-import { valuesOf } from '../coordinator/fake-peer.js';
-import {
-  actorNamed,
-  counterAt,
-  objectWith,
-  partitionOfSlot,
-  SLOT_OF_OTHERS,
-  SLOT_OF_OWN,
-} from '../coordinator/scripted-node.js';
+import { valuesOf } from '../fake-peer.js';
+import { actorNamed, counterAt, objectWith, partitionOfSlot, SLOT_OF_OTHERS, SLOT_OF_OWN } from '../scripted-node.js';
 import { acknowledge, GRACE_MS, HandoffBench, sentTo } from './handoff-bench.js';
 
 async function openSweeping(options = {}) {

@@ -5,8 +5,8 @@ import { Routes } from '../../../cluster/placement/routes.js';
 import { firstReachable, isReachable } from '../../../cluster/placement/target.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
-import { ChangingMembership } from '../coordinator/changing-membership.js';
-import { FakePeer } from '../coordinator/fake-peer.js';
+import { ChangingMembership } from '../changing-membership.js';
+import { FakePeer } from '../fake-peer.js';
 
 function memberOf(digit: string): Member {
   return { id: digit.repeat(40) as NodeId, host: digit, port: 1, peerPort: 2, zone: '', weight: 1 };

@@ -14,7 +14,7 @@ import {
   ScriptedNode,
   SLOT_OF_OTHERS,
   SLOT_OF_OWN,
-} from '../coordinator/scripted-node.js';
+} from '../scripted-node.js';
 
 const NEW = objectWith({ actor: actorNamed('a'), counter: 9, value: 'new' });
 

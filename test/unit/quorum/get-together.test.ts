@@ -2,7 +2,8 @@ import test from 'ava';
 import { answerSameVersions, encodeSameQuestion } from '../../../cluster/quorum/same-versions.js';
 import { versionFingerprint } from '../../../cluster/version/encoded.js';
 import { addressAt } from '../address-at.js';
-import { valuesOf } from '../coordinator/fake-peer.js';
+import { valuesOf } from '../fake-peer.js';
+import { PARTITIONS } from '../replica/opened-replica.js';
 import {
   actorNamed,
   HEDGE_DELAY_MS,
@@ -12,8 +13,7 @@ import {
   SLOT_OF_OTHERS,
   SLOT_OF_OWN,
   SLOT_OF_PEER,
-} from '../coordinator/scripted-node.js';
-import { PARTITIONS } from '../replica/opened-replica.js';
+} from '../scripted-node.js';
 
 const OLD = objectWith({ actor: actorNamed('a'), counter: 5, value: 'old' });
 const NEW = objectWith({ actor: actorNamed('a'), counter: 9, value: 'new' });

@@ -5,7 +5,7 @@ import { decodeObject, type ObjectBytes } from '../../../cluster/version/codec.j
 import { joinBytes, sameObject, versionFingerprint } from '../../../cluster/version/encoded.js';
 import { COUNTER_MAX } from '../../../cluster/version/hybrid-clock.js';
 import { byMode } from '../../run-mode.js';
-import { valuesOf } from '../coordinator/fake-peer.js';
+import { valuesOf } from '../fake-peer.js';
 import {
   actorNamed,
   counterAt,
@@ -15,7 +15,7 @@ import {
   ScriptedNode,
   SLOT_OF_OTHERS,
   SLOT_OF_OWN,
-} from '../coordinator/scripted-node.js';
+} from '../scripted-node.js';
 
 const A = actorNamed('a');
 const B = actorNamed('b');

@@ -3,7 +3,7 @@ import type { Timers } from '../../../cluster/ports/timers.js';
 import { HedgeQueue, LATE_MIN_US } from '../../../cluster/quorum/hedge.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Peer } from '../../../cluster/wire/peer.js';
-import { FakePeer } from '../coordinator/fake-peer.js';
+import { FakePeer } from '../fake-peer.js';
 import { ManualTimers } from '../storage/manual-world.js';
 
 const TICK_MS = 5;

@@ -1,8 +1,8 @@
 import test from 'ava';
 import { type Copy, inspectReplicas, unionOf } from '../../../cluster/quorum/inspect-replicas.js';
 import { addressAt } from '../address-at.js';
-import { partitionOfSlot, ScriptedNode, SLOT_OF_OWN } from '../coordinator/scripted-node.js';
 import { foreignObject } from '../replica/opened-replica.js';
+import { partitionOfSlot, ScriptedNode, SLOT_OF_OWN } from '../scripted-node.js';
 
 const A = `${'0a'.repeat(6)}0000`;
 const B = `${'0b'.repeat(6)}0000`;

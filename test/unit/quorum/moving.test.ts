@@ -1,7 +1,7 @@
 /** Gets and puts while a partition moves. Of five nodes the list of SLOT_OF_OWN is: the node under test, then peers 0 to 3. */
 import test from 'ava';
 import { addressAt } from '../address-at.js';
-import { actorNamed, objectWith, partitionOfSlot, ScriptedNode, SLOT_OF_OWN } from '../coordinator/scripted-node.js';
+import { actorNamed, objectWith, partitionOfSlot, ScriptedNode, SLOT_OF_OWN } from '../scripted-node.js';
 
 const OLD = objectWith({ actor: actorNamed('a'), counter: 5, value: 'old' });
 const NEW = objectWith({ actor: actorNamed('a'), counter: 9, value: 'new' });

@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { byMode } from '../../run-mode.js';
-import { actorNamed, counterAt, objectWith, ScriptedNode } from '../coordinator/scripted-node.js';
+import { actorNamed, counterAt, objectWith, ScriptedNode } from '../scripted-node.js';
 
 const ALONE = { n: 1, r: 1, w: 1 } as const;
 

@@ -5,9 +5,9 @@ import { decodeRequest, encodeReply } from '../../../cluster/routing/forwarded.j
 import { dataKey, STORAGE_KIND } from '../../../cluster/storage/layout.js';
 import { decodeObject } from '../../../cluster/version/codec.js';
 import { addressAt } from '../address-at.js';
-import { valuesOf } from '../coordinator/fake-peer.js';
-import { actorNamed, counterAt, objectWith, ScriptedNode, SLOT_OF_OTHERS } from '../coordinator/scripted-node.js';
+import { valuesOf } from '../fake-peer.js';
 import { PARTITIONS } from '../replica/opened-replica.js';
+import { actorNamed, counterAt, objectWith, ScriptedNode, SLOT_OF_OTHERS } from '../scripted-node.js';
 
 const SIBLINGS = { reconcile: 'siblings' } as const;
 const NOTHING_SEEN = new Map();

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { nextPrimary, primaryToTry, rankOf, TRY_AGAIN_US } from '../../../cluster/quorum/replica-choice.js';
-import type { FakePeer } from '../coordinator/fake-peer.js';
+import type { FakePeer } from '../fake-peer.js';
 import {
   actorNamed,
   HEDGE_DELAY_MS,
@@ -8,7 +8,7 @@ import {
   partitionOfSlot,
   ScriptedNode,
   SLOT_OF_OWN,
-} from '../coordinator/scripted-node.js';
+} from '../scripted-node.js';
 
 const OLD = objectWith({ actor: actorNamed('a'), counter: 5, value: 'old' });
 

@@ -6,7 +6,7 @@ import type { RowPut } from '../../../cluster/quorum/row-put.js';
 import type { ObjectBytes } from '../../../cluster/version/codec.js';
 import type { VersionVector } from '../../../cluster/version/object.js';
 import { addressAt } from '../address-at.js';
-import { valuesOf } from '../coordinator/fake-peer.js';
+import { valuesOf } from '../fake-peer.js';
 import {
   partitionOfSlot,
   ScriptedNode,
@@ -14,7 +14,7 @@ import {
   SLOT_OF_OWN,
   SLOT_OF_PEER,
   SLOT_OF_TWO_OTHERS,
-} from '../coordinator/scripted-node.js';
+} from '../scripted-node.js';
 
 const NOTHING_SEEN: VersionVector = new Map();
 

@@ -1,14 +1,7 @@
 import test from 'ava';
 import { LOG } from '../../../cluster/replica/replica.js';
-import { valuesOf } from '../coordinator/fake-peer.js';
-import {
-  actorNamed,
-  HEDGE_DELAY_MS,
-  objectWith,
-  ScriptedNode,
-  SLOT_OF_OTHERS,
-  SLOT_OF_OWN,
-} from '../coordinator/scripted-node.js';
+import { valuesOf } from '../fake-peer.js';
+import { actorNamed, HEDGE_DELAY_MS, objectWith, ScriptedNode, SLOT_OF_OTHERS, SLOT_OF_OWN } from '../scripted-node.js';
 
 const A = actorNamed('a');
 const OLD = objectWith({ actor: A, counter: 5, value: 'old' });

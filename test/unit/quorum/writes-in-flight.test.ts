@@ -7,7 +7,7 @@ import {
   WRITES_IN_FLIGHT_MIN,
 } from '../../../cluster/quorum/limits.js';
 import { WritesInFlight } from '../../../cluster/quorum/writes-in-flight.js';
-import { actorNamed, objectWith, ScriptedNode, SLOT_OF_OTHERS } from '../coordinator/scripted-node.js';
+import { actorNamed, objectWith, ScriptedNode, SLOT_OF_OTHERS } from '../scripted-node.js';
 
 const MIB = 1024 * 1024;
 const LARGE_MEMORY = 1024 * MIB;

@@ -9,7 +9,7 @@ import { sharedSync, syncStore } from '../../../cluster/storage/sync-store.js';
 import { versionFingerprint } from '../../../cluster/version/encoded.js';
 import { QUERY_KIND } from '../../../cluster/wire/queries.js';
 import { addressAt } from '../address-at.js';
-import { valuesOf } from '../coordinator/fake-peer.js';
+import { valuesOf } from '../fake-peer.js';
 import { OpenedReplica } from '../replica/opened-replica.js';
 import { AGE_MS, LittleCluster, objectOf, partitionOfKey } from './little-cluster.js';
 

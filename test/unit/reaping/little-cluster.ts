@@ -22,7 +22,7 @@ import { HybridClock } from '../../../cluster/version/hybrid-clock.js';
 import type { Sibling } from '../../../cluster/version/object.js';
 import type { Peer, ReplyHandler } from '../../../cluster/wire/peer.js';
 import { QUERY_KIND, Queries } from '../../../cluster/wire/queries.js';
-import { valuesOf } from '../coordinator/fake-peer.js';
+import { valuesOf } from '../fake-peer.js';
 import { OpenedReplica, PARTITIONS, partitionOfKey } from '../replica/opened-replica.js';
 import { ManualWorld } from '../storage/manual-world.js';
 

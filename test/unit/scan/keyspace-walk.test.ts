@@ -4,8 +4,8 @@ import type { Partition } from '../../../cluster/ring/slots.js';
 import { partitionOf, slotOf } from '../../../cluster/ring/slots.js';
 import { cursorOf, FIRST_PLACE, type ScanPlace } from '../../../cluster/scan/place.js';
 import { addressAt } from '../address-at.js';
-import { actorNamed, objectWith } from '../coordinator/scripted-node.js';
 import { PARTITIONS } from '../replica/opened-replica.js';
+import { actorNamed, objectWith } from '../scripted-node.js';
 import { pageOf, replyPages, ScriptedScan } from './scripted-scan.js';
 
 const COUNTER = 1_000;

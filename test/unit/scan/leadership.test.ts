@@ -3,8 +3,8 @@ import { Routes } from '../../../cluster/placement/routes.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { Leadership } from '../../../cluster/scan/leadership.js';
-import { ChangingMembership } from '../coordinator/changing-membership.js';
-import { FakePeer } from '../coordinator/fake-peer.js';
+import { ChangingMembership } from '../changing-membership.js';
+import { FakePeer } from '../fake-peer.js';
 import { ManualTimers } from '../storage/manual-world.js';
 
 const MEMBERS = ['a', 'b', 'c'].map((digit) => ({

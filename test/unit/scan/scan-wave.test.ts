@@ -1,7 +1,7 @@
 import test from 'ava';
 import { voterClasses } from '../../../cluster/scan/electorate.js';
 import { askWave, type WaveOutcome } from '../../../cluster/scan/scan-wave.js';
-import { actorNamed, objectWith } from '../coordinator/scripted-node.js';
+import { actorNamed, objectWith } from '../scripted-node.js';
 import { FIRST_PARTITION, pageOf, replyPages, ScriptedScan } from './scripted-scan.js';
 
 const OBJECT = objectWith({ actor: actorNamed('a'), counter: 1, value: 'x' });

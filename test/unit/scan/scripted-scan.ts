@@ -7,9 +7,9 @@ import { encodeScanAnswer } from '../../../cluster/scan/page.js';
 import { HASH_MAX, hashOfCluster } from '../../../cluster/scan/place.js';
 import { ScanAnswers } from '../../../cluster/scan/scan-answers.js';
 import { KeyWindows } from '../../../cluster/scan/windows.js';
-import type { FakePeer } from '../coordinator/fake-peer.js';
-import { ScriptedNode, type ScriptedOptions } from '../coordinator/scripted-node.js';
+import type { FakePeer } from '../fake-peer.js';
 import { PARTITIONS } from '../replica/opened-replica.js';
+import { ScriptedNode, type ScriptedOptions } from '../scripted-node.js';
 
 const hashOf = hashOfCluster('a secret of some length');
 const WALK_MS = 60_000;

@@ -3,7 +3,7 @@ import type { Member } from '../../../cluster/membership/membership.js';
 import { Peers } from '../../../cluster/peers.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Peer } from '../../../cluster/wire/peer.js';
-import { ChangingMembership } from '../coordinator/changing-membership.js';
+import { ChangingMembership } from '../changing-membership.js';
 
 function memberOf(name: string, peerPort = 1): Member {
   return { id: name as NodeId, host: name, port: 1, peerPort, zone: '', weight: 1 };

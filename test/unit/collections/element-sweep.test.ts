@@ -1,0 +1,92 @@
+import test from 'ava';
+import { ElementSweep } from '../../../cluster/collections/element-sweep.js';
+import { SWEEP_PAUSE_MS, SWEEP_PERIOD_MS } from '../../../cluster/collections/limits.js';
+import { BUFFER } from '../../../cluster/replica/replica.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import type { ActorId } from '../../../cluster/version/actor.js';
+import { encodeObject } from '../../../cluster/version/codec.js';
+import { addressAt } from '../address-at.js';
+import { ScriptedNode } from '../scripted-node.js';
+
+const ACTOR = '0a'.repeat(8) as ActorId;
+const YEAR_US = 365 * 24 * 3_600 * 1_000_000;
+const PAGE_MS = 100;
+const GOVERNOR = { admit: () => Promise.resolve(true) };
+
+/** A node alone, where a string has taken the place of a large collection. */
+async function withRemains(aheadUs: number): Promise<{ scripted: ScriptedNode; owner: Address; sweep: ElementSweep }> {
+  const scripted = await ScriptedNode.open({ nodes: 1, keyspace: { n: 1, r: 1, w: 1 } });
+  const { node } = scripted;
+  node.hybridClock.observe(node.hybridClock.nowUs() + aheadUs);
+  const owner = addressAt(0, 0, 'key');
+  for (const address of [owner.element('a'), owner.element('b'), owner]) {
+    const dot = { actor: ACTOR, counter: node.hybridClock.next() };
+    const sibling = { dot, tombstone: false, expiryMs: 0, value: Buffer.from('v') };
+    const object = encodeObject({ clock: new Map([[ACTOR, dot.counter]]), siblings: [sibling] });
+    node.replica.merge(address, object, BUFFER, { stored: () => undefined });
+  }
+  return { scripted, owner, sweep: new ElementSweep(node, GOVERNOR) };
+}
+
+test('the rows of a replaced collection are deleted though counters are a year ahead of the time of day', async (t) => {
+  const { scripted, owner, sweep } = await withRemains(YEAR_US);
+  const { elements } = scripted.node.replica;
+  t.is(elements.owners().length, 1);
+  // No commands run here.
+  elements.takeEmptied = () => [];
+  sweep.start();
+  await scripted.advance(1.5 * SWEEP_PERIOD_MS);
+  t.deepEqual(elements.owners(), []);
+  t.is(scripted.node.replica.peek(owner)?.includes('v'), true);
+  const ended = sweep.stop();
+  await scripted.world.timers.until(ended);
+});
+
+test('a key is free again when its sweep has failed', async (t) => {
+  const { scripted, owner, sweep } = await withRemains(0);
+  const { keyLines, replica } = scripted.node;
+  let ended: Promise<unknown> | undefined;
+  replica.elements.page = () => {
+    ended = t.throwsAsync(sweep.stop(), { message: 'broken' });
+    return Promise.reject(new Error('broken'));
+  };
+  sweep.start();
+  await scripted.advance(1.5 * SWEEP_PERIOD_MS);
+  t.truthy(ended);
+  await ended;
+  t.true(keyLines.isFree(owner.name));
+});
+
+test('a sweep ends with its node, also where a transaction has the key and gives it back no more', async (t) => {
+  const { scripted, owner, sweep } = await withRemains(0);
+  scripted.node.keyLines.hold(owner.name);
+  sweep.start();
+  await scripted.advance(1.5 * SWEEP_PERIOD_MS);
+  await t.notThrowsAsync(scripted.world.timers.until(sweep.stop()));
+});
+
+for (const [name, isAwaited, pauseMs] of [
+  ['a sweep that has kept a command waiting pauses for as long as it had the key', true, PAGE_MS],
+  ['a sweep that has kept nobody waiting goes on at once', false, SWEEP_PAUSE_MS],
+] as const) {
+  test(name, async (t) => {
+    const { scripted, owner, sweep } = await withRemains(0);
+    const { keyLines, replica, world } = scripted.node;
+    const { elements } = replica;
+    const page = elements.page.bind(elements);
+    const beganMs: number[] = [];
+    elements.takeEmptied = () => [];
+    elements.page = async (of, from) => {
+      beganMs.push(world.clock.nowMs());
+      if (isAwaited) keyLines.enter(owner.name, { begin: () => keyLines.leave(owner.name) });
+      await new Promise<void>((resolve) => world.timers.after(PAGE_MS, resolve));
+      return page(of, from, 1);
+    };
+    sweep.start();
+    await scripted.advance(1.5 * SWEEP_PERIOD_MS);
+    const betweenMs = beganMs[1] - beganMs[0] - PAGE_MS;
+    // The rest is the time of the store.
+    t.true(betweenMs >= pauseMs && betweenMs < pauseMs + PAGE_MS / 2, `${betweenMs} ms`);
+    await scripted.world.timers.until(sweep.stop());
+  });
+}

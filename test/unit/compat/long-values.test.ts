@@ -1,0 +1,71 @@
+import test from 'ava';
+import { answerSummaries } from '../../../cluster/collections/answer-summaries.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
+import { siblingsOffset, siblingValue } from '../../../cluster/version/encoded.js';
+import { frameBytesMax } from '../../../cluster/wire/limits.js';
+import { QUERY_KIND } from '../../../cluster/wire/queries.js';
+import { addressAt } from '../address-at.js';
+import type { SentBody } from '../fake-peer.js';
+import {
+  actorNamed,
+  objectWith,
+  partitionOfSlot,
+  ScriptedNode,
+  SLOT_OF_PEER,
+  VALUE_BYTES_MAX,
+} from '../scripted-node.js';
+
+const MEMORY_BYTES = 100_000_000;
+
+test('a transaction takes values that are longer together than a frame', async (t) => {
+  const lead = await ScriptedNode.open({ memoryBytesMax: MEMORY_BYTES });
+  // So it leads the keys.
+  lead.peer(0).up = false;
+  const scripted = await ScriptedNode.open({ memoryBytesMax: MEMORY_BYTES });
+  const frameMax = frameBytesMax(VALUE_BYTES_MAX);
+  const keys = Array.from({ length: Math.ceil(frameMax / VALUE_BYTES_MAX) }, (_, at) => `${at}`);
+  for (const [at, key] of keys.entries()) {
+    const value = String.fromCharCode(0x61 + at).repeat(VALUE_BYTES_MAX);
+    lead.hold(key, objectWith({ actor: actorNamed('a'), counter: 5, value }), SLOT_OF_PEER);
+  }
+  const answers = new Map([
+    [QUERY_KIND.transaction, answerTransaction(lead.node)],
+    [QUERY_KIND.collection, answerSummaries(lead.node)],
+  ] as const);
+  const { queries } = scripted.peer(0);
+  const pass = (sent: SentBody): void => {
+    answers.get(sent.body[0] as typeof QUERY_KIND.transaction)?.(
+      scripted.peer(1).id,
+      sent.body.subarray(1),
+      (reply) => {
+        t.true(reply.length < frameMax);
+        sent.reply(reply);
+      },
+    );
+  };
+  const addresses = keys.map((key) => addressAt(partitionOfSlot(SLOT_OF_PEER), 0, key));
+  const seen: string[] = [];
+  let ended: unknown = 'not yet';
+  const run = (within: Keys, end: () => void): void => {
+    for (const address of addresses) {
+      within.get(address, undefined, (_state, _failure, object) => {
+        if (object !== undefined) seen.push(siblingValue(object, siblingsOffset(object)).toString('latin1', 0, 1));
+      });
+    }
+    end();
+  };
+  scripted.openClient().session.transact(
+    addresses.map((address) => ({ address, reads: false })),
+    run,
+    (failure) => {
+      ended = failure;
+    },
+  );
+  for (let turn = 0, passed = 0; ended === 'not yet' && turn < 100; turn++) {
+    await scripted.advance(0);
+    await lead.advance(0);
+    for (; passed < queries.length; passed++) pass(queries[passed]);
+  }
+  t.is(ended, undefined);
+  t.is(seen.join(''), 'abcdefghijklmnopqrstuvwxyz'.slice(0, keys.length));
+});

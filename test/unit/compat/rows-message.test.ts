@@ -1,0 +1,71 @@
+import test from 'ava';
+import { decodeTaken, encodeTaken } from '../../../cluster/compat/lock-messages.js';
+import {
+  decodeClock,
+  decodeNamed,
+  decodeRange,
+  decodeRowsQuestion,
+  encodeClock,
+  encodeNamed,
+  encodeRange,
+  encodeRowsQuestion,
+  type RowsQuestion,
+} from '../../../cluster/compat/rows-message.js';
+import { Address } from '../../../cluster/ring/address.js';
+import type { Partition } from '../../../cluster/ring/slots.js';
+import type { ActorId } from '../../../cluster/version/actor.js';
+import { encodeObject } from '../../../cluster/version/codec.js';
+import { MalformedFields } from '../../../cluster/wire/byte-fields.js';
+
+const PARTITIONS = 16;
+const owner = new Address(1 as Partition, 2, 'k');
+const OWNER = '02 0004 010000006b';
+const summary = { count: 3, sum: 4 };
+const SUMMARY = '03000000 04000000';
+const dot = { actor: '0a'.repeat(8) as ActorId, counter: 5 };
+const clock = new Map([[dot.actor, dot.counter]]);
+const object = encodeObject({ clock, siblings: [{ dot, tombstone: false, expiryMs: 0, value: Buffer.from('v') }] });
+const OBJECT = `${object.length.toString(16)}000000 ${object.toString('hex')}`;
+
+const bytesOf = (hex: string): Buffer => Buffer.from(hex.replaceAll(' ', ''), 'hex');
+
+const QUESTIONS: readonly (readonly [RowsQuestion, string])[] = [
+  [
+    { kind: 'range', owner, summary, range: { from: 'a', to: 'b', isBack: true, isShown: false, most: 9 } },
+    `01 ${OWNER} ${SUMMARY} 05 0100000061 0100000062 09000000`,
+  ],
+  [{ kind: 'named', owner, summary, names: ['a', ''] }, `02 ${OWNER} ${SUMMARY} 02000000 0100000061 00000000`],
+  [{ kind: 'seen', owner }, `03 ${OWNER}`],
+  [
+    { kind: 'put', owner, loose: 'fsync', rows: [{ name: 'a', object }] },
+    `04 ${OWNER} 02 01000000 0100000061 ${OBJECT}`,
+  ],
+];
+
+for (const [question, hex] of QUESTIONS) {
+  test(`the question ${question.kind} has its bytes, and no part of them is one`, (t) => {
+    const bytes = bytesOf(hex);
+    t.deepEqual(encodeRowsQuestion(question, PARTITIONS), bytes);
+    t.deepEqual(encodeRowsQuestion(decodeRowsQuestion(bytes, PARTITIONS), PARTITIONS), bytes);
+    for (let length = 0; length < bytes.length; length++) {
+      t.throws(() => decodeRowsQuestion(bytes.subarray(0, length), PARTITIONS), { instanceOf: MalformedFields });
+    }
+  });
+}
+
+test('the answers have their bytes', (t) => {
+  const range = { hasMore: true, rows: [{ name: 'a', object }] };
+  t.deepEqual(encodeRange(range), bytesOf(`00 01 01000000 0100000061 ${OBJECT}`));
+  t.deepEqual(decodeRange(encodeRange(range)), range);
+  t.deepEqual(encodeNamed([null, object]), bytesOf(`00 02000000 00 01 ${OBJECT}`));
+  t.deepEqual(decodeNamed(encodeNamed([null, object])), [null, object]);
+  t.deepEqual(encodeClock(clock), bytesOf(`00 11000000 01 ${dot.actor} 0500000000000000`));
+  t.deepEqual(decodeClock(encodeClock(clock)), clock);
+});
+
+test('a key is given with what its lead knows of its rows', (t) => {
+  const atLead = { clock, extent: { rows: 3, elements: 7, reach: 2 ** 70 } };
+  const key = { address: owner, object, actor: Buffer.alloc(8, 1), absentEpoch: undefined, summary, atLead };
+  const taken = { counter: 6, keys: [key] };
+  t.deepEqual(decodeTaken(encodeTaken(taken), [{ address: owner, reads: true }]), taken);
+});
