@@ -47,10 +47,10 @@ export class Upgrade {
     const upgrade = new Upgrade(store, log, spoken, versionMax);
     const asked = { asked: versionMax, spoken: upgrade.#versionMax };
     if (versionMax < upgrade.versionMin) {
-      log.warn(
-        asked,
-        'protocol-version-max has no effect: that version is no longer spoken, and the option does not keep a downgrade to it possible',
-      );
+      const effect = upgrade.isOver
+        ? 'has no effect: that version is no longer spoken, and the option does not keep a downgrade to it possible'
+        : 'is too low: this node speaks the lowest supported version, and its upgrade does not end until the option is removed';
+      log.warn(asked, `protocol-version-max ${effect}`);
     } else if (versionMax < VERSION_MAX) {
       log.warn(
         asked,

@@ -245,7 +245,7 @@ export const OPTION_ROWS = [
     'protocol-version-max',
     integer(1, VERSION_MAX),
     VERSION_MAX,
-    'Highest version of the peer protocol to speak. Set to the version of the previous release, it keeps a downgrade possible while you upgrade; remove it afterwards. A value below 11, or below what the cluster speaks, has no effect and keeps no downgrade possible.',
+    'Highest version of the peer protocol to speak. Set to the version of the previous release, it keeps a downgrade possible while you upgrade; remove it afterwards. A value below 11 counts as 11. It has no effect once the upgrade has ended.',
   ),
   row('request-timeout-ms', milliseconds(10, 600_000), 1000, 'How long a get or a put waits for replicas.'),
   row(

@@ -34,12 +34,13 @@ for (const [rows, reason] of [
 test('a new folder has the latest format before anything else', async (t) => {
   const world = new ManualWorld();
   const store = new MemoryStore(world.timers);
-  await world.timers.until(Upgrade.open(store, world.log, VERSION_MAX));
+  await world.timers.until(Upgrade.open(store, world.log, VERSION_MAX - 1));
   t.is(formatIn(store), DISK_FORMAT);
 });
 
 for (const [name, rows] of [
   ['of format 7', [row('format', 7)]],
+  ['of the previous release', [row('format', 8), row('spoken', 11)]],
   ['whose last upgrade ended at an unsupported version', [row('format', 8), row('spoken', VERSION_MIN - 1)]],
 ] as const) {
   test(`a single node finishes the upgrade of a data directory ${name}`, async (t) => {
@@ -57,16 +58,33 @@ for (const [name, rows] of [
   });
 }
 
-test('protocol-version-max below the lowest version does not delay the upgrade, and the log says so', async (t) => {
+for (const [versionMax, warning] of [
+  [VERSION_MAX - 1, /^protocol-version-max keeps the upgrade of the cluster from its end/],
+  [VERSION_MIN - 1, /^protocol-version-max is too low: .* lowest supported version, and its upgrade does not end/],
+] as const) {
+  test(`protocol-version-max ${versionMax} keeps a single node from finishing its upgrade, and the log says so`, async (t) => {
+    const world = new ManualWorld();
+    const store = new MemoryStore(world.timers);
+    await world.timers.until(write(store, [row('format', 8)]));
+    const upgrade = await world.timers.until(Upgrade.open(store, world.log, versionMax));
+    t.regex(world.log.lines[0].message, warning);
+    upgrade.watch(NOBODY);
+    await world.timers.advance(1_000);
+    t.is(formatIn(store), 8);
+    t.is(upgrade.versionMin, VERSION_MIN);
+    t.false(upgrade.isOver);
+  });
+}
+
+test('protocol-version-max has no effect once the upgrade has ended, and the log says so', async (t) => {
   const world = new ManualWorld();
   const store = new MemoryStore(world.timers);
-  await world.timers.until(write(store, [row('format', 7)]));
-  const upgrade = await world.timers.until(Upgrade.open(store, world.log, VERSION_MIN - 1));
+  await world.timers.until(write(store, [row('format', DISK_FORMAT), row('spoken', VERSION_MAX)]));
+  const upgrade = await world.timers.until(Upgrade.open(store, world.log, VERSION_MAX - 1));
   t.regex(
     world.log.lines[0].message,
     /^protocol-version-max has no effect: .* does not keep a downgrade to it possible$/,
   );
-  upgrade.watch(NOBODY);
-  await world.timers.advance(1_000);
-  t.is(formatIn(store), DISK_FORMAT);
+  t.is(upgrade.versionMin, VERSION_MAX);
+  t.true(upgrade.isOver);
 });
