@@ -51,6 +51,7 @@ export interface ClusterOptions {
   readonly hasCollections?: boolean;
   /** As for a node. */
   readonly smallElementsMax?: number | undefined;
+  readonly protocolVersionMax?: number | undefined;
   /** How long a holder that retires waits until all have heard who holds what now. */
   readonly retireAfterMs: number;
 }
@@ -220,6 +221,7 @@ export class Cluster {
       flushPeriodMs,
       retireAfterMs,
       smallElementsMax,
+      protocolVersionMax = VERSION_MAX,
     } = this.#options;
     return {
       membership,
@@ -229,7 +231,7 @@ export class Cluster {
       keyspaces,
       valueBytesMax: 2 ** 20,
       requestTimeoutMs,
-      protocolVersionMax: VERSION_MAX,
+      protocolVersionMax,
       clockDriftMaxMs: times.clockDriftMaxMs,
       clockEntriesMax,
       memoryBytesMax,

@@ -36,6 +36,7 @@ export interface SmallClusterOptions {
   /** 8 if absent. */
   readonly partitionCount?: number;
   readonly smallElementsMax?: number | undefined;
+  readonly protocolVersionMax?: number | undefined;
   readonly tampering?: Tampering;
   /** Called with every line of the trace. */
   readonly print?: ((line: string) => void) | undefined;
@@ -68,6 +69,7 @@ export class SmallCluster {
       partitionCount,
       hasCollections: true,
       smallElementsMax: options.smallElementsMax,
+      protocolVersionMax: options.protocolVersionMax,
       keyspaces,
       exchangePeriodMs: 0,
       memoryBytesMax: 2 ** 26,

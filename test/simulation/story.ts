@@ -39,11 +39,14 @@ export class Story {
     this.#changes = new Changes(new Prng(1), { cluster, scheduler, trace, losses: { mayLose: () => false } });
   }
 
-  /** `isElastic`: nodes may join and leave. */
+  /** `isElastic`: nodes may join and leave. A `protocolVersionMax` below the latest keeps the upgrade from ending. */
   static async begin(
     keyspaces?: readonly KeyspaceRow[],
     nodes = NODES,
-    more: Pick<SmallClusterOptions, 'isElastic' | 'jitterUs' | 'smallElementsMax' | 'tampering' | 'times'> = {},
+    more: Pick<
+      SmallClusterOptions,
+      'isElastic' | 'jitterUs' | 'protocolVersionMax' | 'smallElementsMax' | 'tampering' | 'times'
+    > = {},
   ): Promise<Story> {
     const small = new SmallCluster({ nodes, random: new Prng(1), ...more, ...(keyspaces && { keyspaces }) });
     await small.open();

@@ -1,11 +1,17 @@
-/** A cluster whose data directories have the previous format is stopped as a whole and started with this version. */
+/** A cluster is upgraded from the previous protocol and disk format. Until all nodes speak the latest version, any node can go back. */
 import test from 'ava';
 import { DISK_FORMAT, STORAGE_KIND, storageKey } from '../../cluster/storage/layout.js';
+import { decodeObject } from '../../cluster/version/codec.js';
+import { LARGE } from '../../cluster/version/kinds.js';
+import { decodeHead } from '../../cluster/version/large-collection.js';
+import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { BUSY_MS } from './busy.js';
 import type { Machine } from './machine.js';
 import { Story } from './story.js';
 
 const NODES = 3;
+const ONE_ROW_ELEMENTS_MAX = 4;
+const PREVIOUS_VERSION = VERSION_MAX - 1;
 const PREVIOUS_FORMAT = DISK_FORMAT - 1;
 /** Longer than it takes to detect that a node is down, or back. */
 const DETECTION_MS = 3_000;
@@ -21,6 +27,47 @@ function usePreviousFormat({ disk }: Machine): void {
     rows?.set(FORMAT_ROW, Buffer.from([PREVIOUS_FORMAT, 0]));
     rows?.delete(SPOKEN_ROW);
   }
+}
+
+async function restart(story: Story, machine: Machine, protocolVersionMax: number): Promise<void> {
+  machine.crash('process');
+  machine.options = { ...machine.options, protocolVersionMax };
+  machine.start();
+  await story.pass(DETECTION_MS);
+}
+
+/** A cluster with one key, whose nodes have the previous protocol version and disk format. */
+async function previousCluster(): Promise<{ story: Story; key: string }> {
+  const options = { protocolVersionMax: PREVIOUS_VERSION, smallElementsMax: ONE_ROW_ELEMENTS_MAX };
+  const story = await Story.begin(undefined, NODES, options);
+  for (const machine of story.machines) {
+    machine.crash('process');
+    usePreviousFormat(machine);
+    machine.start();
+  }
+  await story.pass(DETECTION_MS);
+  const [key, leader] = story.key();
+  const set = story.set(leader, key, 'x');
+  await story.until('SET', () => set.answer !== undefined);
+  return { story, key };
+}
+
+/** Adds fields to a new hash, one at a time, until it has outgrown one row. Returns its key. */
+async function growHash(story: Story, leader: Machine): Promise<string> {
+  const key = story.keyLedBy(leader);
+  for (let field = 0; field <= ONE_ROW_ELEMENTS_MAX; field++) await story.run(leader, 'HSET', key, `f${field}`, 'v');
+  await story.pass(DETECTION_MS);
+  return key;
+}
+
+/** For each replica, whether the header of the collection has the second clock of format 9. */
+function haveSecondClock(story: Story, key: string): boolean[] {
+  return story.machines.map((machine) => {
+    const record = story.small.cluster.recordInMemory(machine, key);
+    const header = record ? decodeObject(record).siblings.find(({ kind }) => kind === LARGE) : undefined;
+    if (header === undefined) throw new Error(`${machine.host} has no header of ${key}`);
+    return decodeHead(header.value).grownFrom.size > 0;
+  });
 }
 
 test.serial('data directories keep their format until all nodes have met, and the data stays', async (t) => {
@@ -42,4 +89,64 @@ test.serial('data directories keep their format until all nodes have met, and th
   await story.pass(DETECTION_MS);
   t.deepEqual(story.machines.map(formatOf), [DISK_FORMAT, DISK_FORMAT, DISK_FORMAT]);
   for (const machine of story.machines) t.deepEqual(await story.read(machine, key), ['x']);
+});
+
+test.serial('while one node speaks the previous version, the format stays and any node can go back', async (t) => {
+  t.timeout(BUSY_MS);
+  const { story, key } = await previousCluster();
+  const [first, second] = story.machines;
+  await restart(story, first, VERSION_MAX);
+  await restart(story, second, VERSION_MAX);
+  t.deepEqual(story.machines.map(formatOf), [PREVIOUS_FORMAT, PREVIOUS_FORMAT, PREVIOUS_FORMAT]);
+  await restart(story, first, PREVIOUS_VERSION);
+  second.crash('process');
+  second.replaceDisk(undefined);
+  second.options = { ...second.options, protocolVersionMax: PREVIOUS_VERSION };
+  second.start();
+  await story.pass(DETECTION_MS);
+  for (const machine of story.machines) {
+    t.deepEqual(await story.read(machine, key), ['x']);
+    for (const { id } of story.machines) t.true(machine.node?.isReachable(id));
+  }
+});
+
+test.serial('once all nodes are upgraded, the format is the latest and the previous version is refused', async (t) => {
+  t.timeout(BUSY_MS);
+  const { story, key } = await previousCluster();
+  const [first, second, last] = story.machines;
+  for (const machine of story.machines) await restart(story, machine, VERSION_MAX);
+  t.deepEqual(story.machines.map(formatOf), [DISK_FORMAT, DISK_FORMAT, DISK_FORMAT]);
+  last.crash('process');
+  const { disk } = last;
+  last.replaceDisk(undefined);
+  last.options = { ...last.options, protocolVersionMax: PREVIOUS_VERSION };
+  last.start();
+  await story.pass(DETECTION_MS);
+  t.false(first.node?.isReachable(last.id));
+  // The end of the upgrade survives a restart.
+  await restart(story, second, VERSION_MAX);
+  t.false(second.node?.isReachable(last.id));
+  t.deepEqual(await story.read(first, key), ['x']);
+  // On an upgraded data directory the option has no effect.
+  last.crash('process');
+  last.replaceDisk(disk);
+  last.start();
+  await story.pass(DETECTION_MS);
+  t.true(first.node?.isReachable(last.id));
+});
+
+test.serial('a collection that grows gets the second clock in its header only after the upgrade', async (t) => {
+  t.timeout(BUSY_MS);
+  const { story } = await previousCluster();
+  const [first, second, last] = story.machines;
+  await restart(story, first, VERSION_MAX);
+  await restart(story, second, VERSION_MAX);
+  const before = await growHash(story, first);
+  t.deepEqual(haveSecondClock(story, before), [false, false, false]);
+  await restart(story, last, VERSION_MAX);
+  const after = await growHash(story, first);
+  t.deepEqual(haveSecondClock(story, after), [true, true, true]);
+  for (const key of [before, after]) {
+    for (const machine of story.machines) t.is(await story.run(machine, 'HLEN', key), `:${ONE_ROW_ELEMENTS_MAX + 1}`);
+  }
 });
