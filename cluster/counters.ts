@@ -27,7 +27,7 @@ export class Counters {
   transactions = 0;
   transactions_run_again = 0;
   transactions_given_up = 0;
-  /** Scripts that this node has sent to one that holds their long collections. They begin there. */
+  /** Always 0, because scripts run at their origin. `INFO` keeps the field. */
   transactions_sent = 0;
   /** Transactions that this node ended as a lead of their keys, because their own nodes had gone. */
   transactions_resolved = 0;

@@ -82,7 +82,7 @@ export const KEPT_CHANGED_SHARE = 0.125;
 /** After so many looks its lead tells the next one again, unless it has grown by more elements meanwhile. */
 export const KEPT_TOLD_LOOKS = 5;
 export const KEPT_GROWN_MAX = 2_000;
-/** The pause after each `GIVEN_AT_ONCE` elements of one that nobody waits for. It is only opened while this share of `openElementsMax` is enough. */
+/** The pause after each `GIVEN_AT_ONCE` elements of a background load. It only starts while this share of `loadedElementsMax` is enough. */
 export const AHEAD_PAUSE_MS = 1;
 export const AHEAD_SHARE_MAX = 0.5;
 /** A node that stops saves them in rows of so many bytes, for so long at most. systemd waits for 90 s. */

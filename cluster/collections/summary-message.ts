@@ -8,7 +8,7 @@
  *   rest      u8 3 | id u64 | from u64              answer: some bytes of an answer that is kept here (`long-answers.ts`)
  *   missed    u8 4 | owner | from u32               answer: next u32 | rows, of whose writes the asker has missed some; next: 0 after the last ones
  *                                                   row: name | length u32 | object
- *   ahead     u8 5 | owner                         answer: nothing. Who is asked would lead the key next, and opens it (`kept-open.ts`)
+ *   ahead     u8 5 | owner                         answer: nothing. The receiver would lead the key next, and preloads it (`preloader.ts`)
  *   owner     db u8 | slot u16 | key               name, from, key: length u32 and that many bytes
  * ```
  */

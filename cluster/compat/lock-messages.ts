@@ -9,8 +9,8 @@
  *   answer    u8 0 | counter u64 | count × (actor 8 | known u8 | epoch: actor 8, counter u64 | there u8, object | summary: count u64, sum u32)
  *                  known: 1 if the epoch follows, and 2 if the summary of a large collection's rows does;
  *                  4: behind that, length u32 | the clock of the rows; 8: behind that, rows u64 | elements u64 | length u32 | reach, as a decimal
- *                  behind strict keys: length u32 | their terms (`../../strict/questions.ts`)
- *                  if it is too long for a frame: where it is (`../collections/long-answers.ts`)
+ *                  behind strict keys: length u32 | their terms (`../strict/questions.ts`)
+ *                  if it is too long for a frame: where it is (`../routing/long-answers.ts`)
  *   commit    u8 2 | id u64 | own u32 | safe u8 | count u32 | count × (key, object)
  *                  the first `own` keys are those of this lead. safe 0: it writes these to their replicas;
  *                  else it merges all of them itself, with the durability safe - 1
@@ -23,9 +23,9 @@
  *   add       u8 6 | as `take`                                                 takes more keys, if nobody has or wants them
  *   answer    as for `take`, or nothing: it has taken none
  *   more      u8 7 | as `take`                                                 as `add`, if the lead still keeps keys for it
- *   take, add, more + 64: what the node holds itself. `asked` is followed by a stamp (`../asking/forward-stamp.ts`), each key by
+ *   take, add, more + 64: what the node holds itself. `asked` is followed by a stamp (`../wire/forward-stamp.ts`), each key by
  *                  known u8 | fingerprint u32, if known is 1
- *   failure   as the reply to a forwarded operation (`forwarded.ts`), whose first byte is not 0
+ *   failure   as the reply to a forwarded operation (`../routing/forwarded.ts`), whose first byte is not 0
  *   key       db u8 | slot u16 | length u32 | key
  * ```
  */

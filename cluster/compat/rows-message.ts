@@ -11,7 +11,7 @@
  *           answer: u8 0 | length u32 | clock
  *   put     u8 4 | owner | loose u8 | rows                                            loose 1: `log`; 2: `fsync`
  *           answer: u8 0
- *   nothing answers that the rows do not have this summary any more. A failure is as for a transaction (`../transaction/message.ts`)
+ *   nothing answers that the rows do not have this summary any more. A failure is as for a transaction (`lock-messages.ts`)
  *   owner   db u8 | slot u16 | key       summary  count u32 | sum u32       rows  count u32 | count × (name | length u32 | object)
  *   name, from, to, key: length u32 and that many bytes
  * ```

@@ -7,7 +7,7 @@
  *   FORWARD_TOGETHER: stamp | for each change: length u32 | request
  *   request:  kind u8 | db u8 | slot u16 | key | fields of the kind             slot: any of the key's partition
  *   a put:    context | what it writes: flags u8, expiry u64, value             flags as in an object
- *   a change: the code and the fields of its row in `../changes/change.ts`
+ *   a change: the code and the fields of its row in `../updates/change.ts`
  *   reply:    code u8 (0: it went well) | fields
  *   a change that runs again: AGAIN is added to its kind
  *   a change that says what the asking node has seen: SEEN is added to its kind, and these bytes come first

@@ -75,7 +75,7 @@ function flipValues(folder: string, name: RegExp, values: readonly string[]): nu
   return flipped;
 }
 
-// Of RocksDB's log: `unit/replica/damaged-log.test.ts`.
+// Of RocksDB's log: `unit/journal/damaged-log.test.ts`.
 for (const { where, below, name, valueBytes } of sampledVariants(
   [
     { where: 'tables', below: '.', name: /\.sst$/, valueBytes: SHORT_BYTES },

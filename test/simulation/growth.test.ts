@@ -20,7 +20,6 @@ for (const [size, rowElementsMax] of Object.entries({ 'one row': NEVER_GROWS, 'm
   });
 }
 
-// Known fault: growth gives every element a new dot, so an untouched element overrides the other side's update.
 test.serial('collections that grow during a network partition keep every acknowledged write', async (t) => {
   t.timeout(BUSY_MS);
   for (const seed of SEEDS) {
@@ -30,7 +29,6 @@ test.serial('collections that grow during a network partition keep every acknowl
   }
 });
 
-// Known fault: loading a large collection needs R primaries, and does not count fallbacks.
 test.serial('a side with one replica and a fallback accepts additions to large collections', async (t) => {
   t.timeout(BUSY_MS);
   for (const seed of SEEDS) {

@@ -1,5 +1,5 @@
 /**
- * Breaks one rule of who leads (`cluster/coordinator/leading/`) on all nodes at a time: each story must find it out. In a process of its own, so
+ * Breaks one rule of who leads (`cluster/quorum/eligibility/`) on all nodes at a time: each story must find it out. In a process of its own, so
  * that no other run meets the broken class.
  */
 import test, { type ExecutionContext } from 'ava';

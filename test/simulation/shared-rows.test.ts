@@ -1,4 +1,4 @@
-/** Staged: elements of a large list or stream that were added together and share a row (`coordinator/collections/element-runs.ts`). */
+/** Staged: elements of a large list or stream that were added together and share a row (`cluster/collections/element-runs.ts`). */
 import test from 'ava';
 import type { Keys } from '../../cluster/executor/keys.js';
 import { BUSY_MS } from './busy.js';

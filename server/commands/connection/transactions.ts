@@ -1,6 +1,6 @@
 /**
  * `MULTI`, `EXEC` and `WATCH`. The commands run as one step, on keys that no other transaction or change has meanwhile
- * (`cluster/coordinator/transaction/`). Their replies are kept until it is certain that what they wrote has taken effect.
+ * (`cluster/executor/`). Their replies are kept until it is certain that what they wrote has taken effect.
  */
 
 import type { Keys } from '../../../cluster/executor/keys.js';
