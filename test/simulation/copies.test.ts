@@ -1,6 +1,6 @@
 /** Staged: a node dies when a large collection has been copied in part. Its rows come first, and its head, without which nobody sees them, last. */
 import test from 'ava';
-import { AHEAD_MS_MAX } from '../../cluster/collections/limits.js';
+import { AHEAD_MS_MAX, ROWS_AT_ONCE } from '../../cluster/collections/limits.js';
 import { LOT_COLLECTION_MIN } from '../../cluster/replica/limits.js';
 import { STORED } from '../../cluster/replica/replica.js';
 import { WarmUp } from '../../cluster/replica/warm-up.js';
@@ -29,13 +29,14 @@ const FIELDS = Array.from({ length: 20 }, (_, at) => [`field${at}`, 'x'.repeat(9
 function copy(story: Story, machine: Machine, from: string, to: string, replaces = false): Asked<string> {
   return story.transact(machine, [from, to], async (within) => {
     const [source, target] = [from, to].map((key) => within.addressOf(DB, Buffer.from(key)));
-    const open = source && within.openKey(source, false);
+    const open = source && within.openKey(source);
     // It runs again, with the elements.
     if (within.missing?.length) return;
     if (open === undefined || target === undefined) throw new Error('the source is not there');
+    const collection = { type: open.live.type.name, expiryMs: open.expiryMs, each: () => open.live.each() };
     await new Promise((resolve) =>
       runSteps(
-        copyCollection(within, target, open, replaces, () => within.runsAlone()),
+        copyCollection(within, target, collection, replaces, () => within.runsAlone()),
         resolve,
       ),
     );
@@ -217,7 +218,7 @@ test.serial('the lots of a long copy leave memory, and are on the disks before i
   t.is(copied.answer, 'done');
   await story.pass(GONE_MS);
   for (const machine of story.machines) {
-    t.true(rowsAt(machine, to, LONG) <= LOT_COLLECTION_MIN + NEW_ELEMENTS_AT_ONCE, machine.host);
+    t.true(rowsAt(machine, to, LONG) <= LOT_COLLECTION_MIN + ROWS_AT_ONCE, machine.host);
     t.is(await story.run(machine, 'scard', to), `:${LONG.length}`, machine.host);
   }
 });

@@ -1,5 +1,7 @@
 /** Lists and streams of which a lead has read only the ends. */
 import test from 'ava';
+import { workNow } from '../../cluster/collections/key-command.js';
+import { OneRow } from '../../cluster/collections/one-row.js';
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { ActorId } from '../../cluster/version/actor.js';
 import { commandSetOf, encodeRequest } from '../../server/collections/key-function.js';
@@ -29,10 +31,23 @@ const named = (name: string, count: number): string[] =>
 /** Answers as a key does that has all its elements. */
 function wholeKey(): (words: Words) => string {
   let counter = 0;
-  const dot = () => ({ actor: '0a'.repeat(8) as ActorId, counter: ++counter });
-  const key = commandSetOf(keyFunctions)({ newest: undefined, seen: new Map(), flushedUpTo: 0, nowMs: 1, dot });
-  const bytesOf = (words: Words): Buffer[] => words.map((word) => Buffer.from(word));
-  return (words) => wordsOf(key.run(encodeRequest(bytesOf(words), 2)).toString());
+  const nextDot = () => ({ actor: '0a'.repeat(8) as ActorId, counter: ++counter });
+  const key = { nextDot, nowMs: 1, place: 0, isManyRows: false };
+  const commands = commandSetOf(keyFunctions);
+  let live: OneRow | undefined;
+  return (words) => {
+    const command = commands.decode(
+      encodeRequest(
+        words.map((word) => Buffer.from(word)),
+        2,
+      ),
+    );
+    live ??=
+      command.type && OneRow.open(command.type, { newest: undefined, beside: [], seen: new Map(), flushedUpTo: 0, nowMs: 1 }, key);
+    live?.log.beginCommand();
+    const reply = command.run(live, key);
+    return wordsOf((Buffer.isBuffer(reply) ? reply : workNow(reply)).toString());
+  };
 }
 
 /** Sends all at once: some then have one turn. */

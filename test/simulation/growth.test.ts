@@ -1,9 +1,9 @@
 import test from 'ava';
-import { byMode } from '../run-mode.js';
+import { byMode, SEED } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { simulateGrowth } from './growth.js';
 
-const SEEDS = Array.from({ length: byMode(1, 20) }, (_, index) => index + 1);
+const SEEDS = Array.from({ length: byMode(1, 20) }, (_, index) => SEED + index);
 /** Limits on the elements of one row, against collections of 3 to about 20 elements. */
 const NEVER_GROWS = 512;
 const ALREADY_LARGE = 1;

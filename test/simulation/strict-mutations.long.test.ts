@@ -85,8 +85,8 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'an expired key is not deleted': {
     breaks: (t) =>
-      breaks(t, Strict.prototype, 'begin', function unwritten(this: Strict, id) {
-        const transaction = BEGIN.call(this, id);
+      breaks(t, Strict.prototype, 'begin', function unwritten(this: Strict, id, unlock) {
+        const transaction = BEGIN.call(this, id, unlock);
         const commit = transaction.commit.bind(transaction);
         transaction.commit = (leads, rows) =>
           commit(

@@ -1,5 +1,9 @@
 import test, { type ExecutionContext } from 'ava';
+import { Grants } from '../../cluster/compat/grants.js';
+import { Assumptions } from '../../cluster/executor/assumptions.js';
+import { LockTable } from '../../cluster/executor/lock-table.js';
 import { byMode, sampledVariants } from '../run-mode.js';
+import { breaks } from './breaks.js';
 import { BUSY_MS } from './busy.js';
 import { SCENES, simulateTransfers, type TransfersOptions } from './transfers.js';
 
@@ -39,11 +43,7 @@ async function findsBroken<K extends PropertyKey, T extends Record<K, unknown>>(
   firstSeed = FIRST_SEED,
 ): Promise<void> {
   t.timeout(BUSY_MS);
-  const whole = prototype[name];
-  prototype[name] = broken;
-  t.teardown(() => {
-    prototype[name] = whole;
-  });
+  breaks(t, prototype, name, broken);
   for (let seed = firstSeed; seed < firstSeed + BROKEN_SEEDS_MAX; seed++) {
     const { violations } = await simulateTransfers({ seed, durationMs: DURATION_MS, ...scene });
     const found = violations.find((violation) => expected.test(violation));
@@ -55,55 +55,34 @@ async function findsBroken<K extends PropertyKey, T extends Record<K, unknown>>(
   t.fail('no seed shows it');
 }
 
-test.serial('keys that have no line are found out', async (t) => {
-  const enter: KeyLines['enter'] = (_key, change) => change.begin();
-  await findsBroken(t, KeyLines.prototype, 'enter', enter, { load: 'merged', troubles: ['pauses'] }, LOST);
+test.serial('locks that exclude nobody are detected', async (t) => {
+  breaks(t, LockTable.prototype, 'unlock', () => undefined);
+  await findsBroken(t, LockTable.prototype, 'tryLock', () => true, { load: 'merged', troubles: ['pauses'] }, LOST);
 });
 
-test.serial('a lead that gives keys to others too early is found out', async (t) => {
-  const { take } = TakenKeys.prototype;
-  const tooEarly: TakenKeys['take'] = function (this: TakenKeys, owner, id, wanted, done) {
-    take.call(this, owner, id, wanted, (failure, taken) => {
-      done(failure, taken);
-      this.letGo(owner, id);
-    });
+test.serial('a leader that unlocks keys before the commit is detected', async (t) => {
+  const { lock } = Grants.prototype;
+  const tooEarly: Grants['lock'] = async function (this: Grants, kind, owner, id, wanted) {
+    const granted = await lock.call(this, kind, owner, id, wanted);
+    this.unlock(owner, id);
+    return granted;
   };
-  await findsBroken(t, TakenKeys.prototype, 'take', tooEarly, { load: 'appended', troubles: ['pauses'] }, LOST);
+  await findsBroken(t, Grants.prototype, 'lock', tooEarly, { load: 'appended', troubles: ['pauses'] }, LOST);
 });
 
-test.serial('a transaction that believes what it has assumed is found out', async (t) => {
-  const { add } = ViewedKeys.prototype;
-  const believing: ViewedKeys['add'] = function (this: ViewedKeys, { counter, keys }, lend) {
-    const isLater = this.size > 0;
-    const believed = keys.map((key) => (isLater ? (this.assume(key.address)?.taken ?? key) : key));
-    return add.call(this, { counter, keys: believed }, lend);
+test.serial('a batch that does not check its assumptions is detected', async (t) => {
+  const unchecked: Assumptions['confirm'] = function (this: Assumptions, { address }) {
+    return this.assume(address);
   };
   const scene = { load: 'appended', troubles: ['pauses'], namesOneKey: true } as const;
-  await findsBroken(t, ViewedKeys.prototype, 'add', believing, scene, LOST);
+  await findsBroken(t, Assumptions.prototype, 'confirm', unchecked, scene, LOST);
 });
 
-test.serial('a node that also runs what it has sent away is found out', async (t) => {
-  const { send } = Sending.prototype;
-  const twice: Sending['send'] = function (this: Sending, parcel) {
-    const operations = parcel.operations.map((operation) => ({ ...operation, done: () => undefined }));
-    return send.call(this, { ...parcel, operations }).then(() => false);
+test.serial('leaders that keep only their own rows of a commit are detected', async (t) => {
+  const { commit } = Grants.prototype;
+  const onlyOwn: Grants['commit'] = function (this: Grants, owner, id, rows, own, done, durability) {
+    commit.call(this, owner, id, durability === undefined ? rows.slice(0, own) : rows, own, done, durability);
   };
-  const scene = { load: 'appended', troubles: ['pauses'], arePortable: true } as const;
-  await findsBroken(t, Sending.prototype, 'send', twice, scene, /^twice/);
-});
-
-test.serial('leads that know only of their own keys are found out', async (t) => {
-  const { commit } = TakenKeys.prototype;
-  const onlyOwn: TakenKeys['commit'] = function (this: TakenKeys, owner, id, changed, own, done) {
-    commit.call(this, owner, id, changed.slice(0, own), own, done);
-  };
-  await findsBroken(
-    t,
-    TakenKeys.prototype,
-    'commit',
-    onlyOwn,
-    { load: 'merged', troubles: ['kills'] },
-    /^in part/,
-    SHOWS_PARTS,
-  );
+  const scene = { load: 'merged', troubles: ['kills'] } as const;
+  await findsBroken(t, Grants.prototype, 'commit', onlyOwn, scene, /^in part/, SHOWS_PARTS);
 });

@@ -20,26 +20,26 @@ export interface TransfersOptions {
   readonly troubles: readonly TroubleKind[];
   /** Transactions name their first key only, as scripts may. */
   readonly namesOneKey?: true;
-  /** They name a long collection too, and may run at the nodes that hold it, as scripts may. */
-  readonly arePortable?: true;
+  /** They also lock a many-row collection, of which their node may be no replica. */
+  readonly locksManyRows?: true;
   readonly tampering?: Tampering;
 }
 
 /** What is run together: each load under what its promises bear. */
 export const SCENES: Readonly<Record<string, Omit<TransfersOptions, 'seed' | 'durationMs'>>> = {
-  'transactions that are sent to other nodes are there once, and in one order, while nodes stand still until others have taken their place':
-    { load: 'appended', troubles: ['freezes'], arePortable: true },
-  'a transaction that is sent to another node takes effect as a whole or not at all, whichever node is killed meanwhile':
+  'transactions that lock a many-row collection are there once, and in one order, while nodes stand still until others have taken their place':
+    { load: 'appended', troubles: ['freezes'], locksManyRows: true },
+  'a transaction that locks a many-row collection takes effect as a whole or not at all, whichever node is killed meanwhile':
     {
       load: 'merged',
       troubles: ['kills'],
-      arePortable: true,
+      locksManyRows: true,
     },
-  'nothing is lost of transactions that are sent to other nodes while one node after the other is cut off': {
+  'nothing is lost of transactions that lock a many-row collection while one node after the other is cut off': {
     load: 'merged',
     troubles: ['cutsOff'],
     namesOneKey: true,
-    arePortable: true,
+    locksManyRows: true,
   },
   'transactions on keys that they do not name come one after the other while clocks are wrong': {
     load: 'appended',
@@ -119,13 +119,13 @@ interface Attempt extends Transaction, Plan {
 }
 
 export async function simulateTransfers(asked: TransfersOptions): Promise<TransfersResult> {
-  const { seed, durationMs, load, troubles, namesOneKey = false, arePortable = false, tampering = {} } = asked;
+  const { seed, durationMs, load, troubles, namesOneKey = false, locksManyRows = false, tampering = {} } = asked;
   const random = new Prng(seed);
   const isSteady = troubles.every((kind) => TROUBLES[kind].isSteady);
   const isElastic = troubles.includes('members');
   const small = new SmallCluster({
-    nodes: arePortable ? Math.max(...NODES) : random.pick(NODES),
-    smallElementsMax: arePortable ? FEW : undefined,
+    nodes: locksManyRows ? Math.max(...NODES) : random.pick(NODES),
+    smallElementsMax: locksManyRows ? FEW : undefined,
     random,
     keyspaces: [isSteady ? ROW : STRICT_ROW],
     isElastic,
@@ -133,7 +133,7 @@ export async function simulateTransfers(asked: TransfersOptions): Promise<Transf
   });
   const { cluster, scheduler, violations } = small;
   await small.open();
-  if (arePortable) {
+  if (locksManyRows) {
     let isThere = false;
     const fill = (session: Keys, done: (failure: Failure | undefined) => void): void =>
       runCommand(session, ['SADD', LONG_KEY, ...'abcdefgh'], done);
@@ -143,23 +143,8 @@ export async function simulateTransfers(asked: TransfersOptions): Promise<Transf
     await scheduler.run(scheduler.nowUs + READ_US, () => isThere);
   }
   const attempts: Attempt[] = [];
-  const operationOf = (attempt: Attempt): Pick<Guest, 'wanted' | 'run'> => ({
-    wanted: [...attempt.keys.slice(0, namesOneKey ? 1 : undefined), ...(arePortable ? [LONG_KEY] : [])].map((key) => ({
-      address: cluster.addressOf(key),
-      reads: true,
-    })),
-    run: (within, end) => void transfer(within, load, attempt, attempt.saw).then(end),
-  });
-  const receive: ReceiveGuest = (name) =>
-    Promise.resolve({
-      ...operationOf(attempts[Number(name.toString())]),
-      answer: (failure) => Buffer.from(failure?.code ?? ''),
-    });
-  const isDone = (answer: Buffer): boolean => answer.length === 0;
-
   const act = (chance: Prng): void => {
     if (small.isOver) return;
-    if (arePortable) for (const { node } of cluster.machines) node?.guests.receiveBy(receive);
     const machine = chance.pick(cluster.machines);
     const plan = draw(chance, load, `${attempts.length}`);
     const attempt: Attempt = { ...plan, saw: new Map(), startUs: scheduler.nowUs, endUs: undefined };
@@ -174,9 +159,13 @@ export async function simulateTransfers(asked: TransfersOptions): Promise<Transf
     const isAsked = small.ask<Failure | 'none'>(
       machine,
       (session, answer) => {
-        const { wanted, run } = operationOf(attempt);
-        const portable = arePortable ? { request: () => Buffer.from(plan.name), answered: isDone } : undefined;
-        session.transact(wanted, run, (failure) => answer(failure ?? 'none'), namesOneKey, portable);
+        const names = [...plan.keys.slice(0, namesOneKey ? 1 : undefined), ...(locksManyRows ? [LONG_KEY] : [])];
+        session.transact(
+          names.map((key) => ({ address: cluster.addressOf(key), reads: true })),
+          (within, end) => void transfer(within, load, attempt, attempt.saw).then(end),
+          (failure) => answer(failure ?? 'none'),
+          namesOneKey,
+        );
       },
       ended,
     );
