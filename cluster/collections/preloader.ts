@@ -13,7 +13,7 @@ import type { Timer } from '../ports/timers.js';
 import { sleep } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { isLeader, isPrimary, placementOf } from '../quorum/key-placement.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { LARGE } from '../version/kinds.js';
@@ -21,7 +21,7 @@ import { QUERY_KIND } from '../wire/queries.js';
 import { isSameSummary } from './agreement.js';
 import type { KeyHeld } from './data-type.js';
 import { keyHeld } from './key-held.js';
-import { hideUnder, LargeCollections } from './large-collections.js';
+import { hideUnder, type LargeCollections } from './large-collections.js';
 import {
   AHEAD_PAUSE_MS,
   AHEAD_SHARE_MAX,
@@ -32,7 +32,7 @@ import {
   KEPT_TOLD_LOOKS,
   OPEN_IDLE_MS,
 } from './limits.js';
-import { ManyRows } from './many-rows.js';
+import type { ManyRows } from './many-rows.js';
 import type { SavedCollection, Saving } from './saved-collections.js';
 import { readList, readPieces, removeAll, SAVED_MAX, saveAll, unsaved, writeList } from './saved-collections.js';
 import { encodeQuestion } from './summary-message.js';
@@ -206,9 +206,8 @@ export class Preloader {
   }
 
   #loadSoon(address: Address): void {
-    this.#enqueue(address, false, async (load) => {
+    this.#enqueue(address, false, (load) => {
       load.isAwaited = true;
-      await this.#count(address);
       return this.#loadRows(address, load);
     });
   }
@@ -241,8 +240,8 @@ export class Preloader {
 
   async #loadRows(address: Address, load: Load): Promise<ManyRows | undefined> {
     const { replica, world } = this.#node;
+    await this.#count(address);
     const held = this.#isStopped ? undefined : await this.#header(address);
-    // If it is not counted yet, it will be by the leader's next announcement.
     const own = replica.elements.knownSummary(address);
     if (held === undefined || own === undefined || own.count < this.#elementsMin) return undefined;
     if (this.#large.cache.elements + own.count > this.#large.options.loadedElementsMax * AHEAD_SHARE_MAX)

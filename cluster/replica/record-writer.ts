@@ -22,16 +22,20 @@ import {
   encodeReplacing,
   joinBytes,
   newestDot,
+  newestKind,
   objectLength,
   replacingBytes,
   siblingCount,
   siblingsOffset,
   siblingValue,
+  storedValue,
   versionFingerprint,
   type Written,
   writeReplacing,
 } from '../version/encoded.js';
 import { firstExpiryMs, withoutExpired } from '../version/expired.js';
+import { LARGE } from '../version/kinds.js';
+import { decodeHead } from '../version/large-collection.js';
 import type { RowGroup } from '../version/row-group.js';
 import { copyShort } from '../version/words.js';
 import { HELD_FAST_SHARE_MAX } from './limits.js';
@@ -319,6 +323,8 @@ export class RecordWriter {
     this.#counts.add(entry.partition, entry.db, entry.standing, 1);
     if (isElement(entry)) this.#countElement(entry, record, 1, entry.bytes);
     else if (entry.standing === DEAD) this.#hideElements(entry, record);
+    else if (siblingCount(record) === 1 && newestKind(record) === LARGE)
+      this.#collections.hide(entry, decodeHead(storedValue(record, siblingsOffset(record))).hidden);
     this.#size.changed(entry.partition, fingerprint === 0 ? entry.bytes : entry.bytes - bytesBefore);
     if (this.#keyWritten !== undefined) this.#keyWritten(entry, fingerprint === entry.fingerprint, record);
   }
