@@ -121,7 +121,7 @@ export interface ReplicaStats {
 
 const TOO_MUCH_DIRTY: Failure = { code: 'Overloaded', reason: 'the store does not keep up with the writes' };
 const CAN_NOT_WRITE: Failure = { code: 'StoreFailed', reason: 'the store can not write, and memory is full' };
-const DISK_FULL: Failure = {
+export const DISK_FULL: Failure = {
   code: 'StoreFailed',
   reason: 'ENOSPC: the disk is nearly full, and takes only deletions',
   wroteNothing: true,

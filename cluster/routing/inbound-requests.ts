@@ -5,12 +5,12 @@ import type { StrictKeys } from '../executor/strict-keys.js';
 import { IS_STRICT } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import { isLeader } from '../quorum/key-placement.js';
-import { isNothingDone } from '../quorum/outcome.js';
+import { isNothingDone, lacksRoom } from '../quorum/outcome.js';
 import { ReplicaRequests } from '../quorum/replica-requests.js';
 import { MalformedFields } from '../wire/byte-fields.js';
 import { decodeStamp, STAMP_BYTES } from '../wire/forward-stamp.js';
 import type { Inbound, PeerRequests } from '../wire/inbound-link.js';
-import { Queries } from '../wire/queries.js';
+import type { Queries } from '../wire/queries.js';
 import { QuietLog } from '../wire/quiet-log.js';
 import type { RoutingDependencies } from './dependencies.js';
 import type { ForwardedReply, ForwardedRequest } from './forwarded.js';
@@ -108,5 +108,5 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
 /** In a reply, a store failure means that something may be written. One that has written nothing becomes a failed quorum. */
 function onTheWire(failure: Failure, w: number): Failure {
   if (failure.code !== 'StoreFailed' || !isNothingDone(failure)) return failure;
-  return { code: 'WriteQuorumNotMet', answered: 0, needed: w, attempted: false };
+  return { code: 'WriteQuorumNotMet', answered: 0, needed: lacksRoom(failure) ? 0 : w, attempted: false };
 }

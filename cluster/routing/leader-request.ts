@@ -19,15 +19,15 @@ import { BUFFER } from '../memory/waiters.js';
 import { isReachable } from '../placement/target.js';
 import { refusesTime } from '../quorum/impossible-time.js';
 import { isLeader, isPrimary, leaderOf, noQuorum, unreachableQuorum } from '../quorum/key-placement.js';
-import { isNothingDone, mayHaveWritten, moreTelling } from '../quorum/outcome.js';
-import { Address } from '../ring/address.js';
+import { isNothingDone, lacksRoom, mayHaveWritten, moreTelling } from '../quorum/outcome.js';
+import { DISK_FULL } from '../replica/replica.js';
+import type { Address } from '../ring/address.js';
 import type { Change } from '../updates/change.js';
 import { highestCounter } from '../version/encoded.js';
 import { MalformedFields } from '../wire/byte-fields.js';
 import { mayBeginForMs } from '../wire/forward-stamp.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
-import type { ReplyHandler } from '../wire/peer.js';
-import { Peer } from '../wire/peer.js';
+import type { Peer, ReplyHandler } from '../wire/peer.js';
 import { isCommand } from './command-list.js';
 import type { RoutingDependencies } from './dependencies.js';
 import type { ForwardedReply, Modification } from './forwarded.js';
@@ -159,7 +159,7 @@ export abstract class LeaderRequest implements Modification, ReplyHandler {
   }
 
   protected answered(reply: ForwardedReply, isHere: boolean): void {
-    const { failure } = reply;
+    const failure = reply.failure && lacksRoom(reply.failure) ? DISK_FULL : reply.failure;
     if (failure === undefined) this.#end(reply);
     else if (failure === NOT_LEADER && !isLeader(this.carrier.node.quorum, this.address)) this.start();
     else if (failure === NOT_LEADER || (!isHere && wasLate(failure))) this.#later(LEADER_WAIT_MS_MAX);
