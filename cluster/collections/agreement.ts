@@ -56,6 +56,12 @@ export class Agreement {
     return targets.length === 1 || this.#comparedIn.get(address.name) === ledSinceUs;
   }
 
+  /** The leader has compared the rows, or has just written all of them itself. */
+  note(address: Address, ledSinceUs = placementOf(this.#node, address).ledSinceUs): void {
+    if (this.#comparedIn.size >= AGREED_MAX) this.#comparedIn.clear();
+    this.#comparedIn.set(address.name, ledSinceUs);
+  }
+
   forget({ name }: Address): void {
     this.#comparedIn.delete(name);
   }
@@ -67,7 +73,7 @@ export class Agreement {
 
   /**
    * At the leader. A long collection is compared with R - 1 primaries, so that a node that has been down does not hold it up. A short one
-   * is compared with all of them: its header may have arrived before its rows, and must not be taken for empty.
+   * is compared with all that are caught up: its header may have arrived before its rows, and must not be taken for empty.
    *
    * False: a replica that the leader relied on has failed or kept changing. Rejects with `StoreError`.
    */
@@ -79,16 +85,16 @@ export class Agreement {
     if (replica.elements.knownSummary(address) === undefined) {
       for (const peer of peers.slice(0, needed)) void summaryAt(this.#node, { peer }, address);
     }
-    const isShort = (await replica.elements.summary(address)).count < COMPARED_WITH_ALL_BELOW;
+    const { count } = await replica.elements.summary(address);
+    const isShort = count < COMPARED_WITH_ALL_BELOW;
     if (mayExchange && (isShort || !leads.areAllWhole)) await this.#catchUp(address);
     let agreed = 0;
     for (const peer of peers) {
-      if (agreed >= needed && !isShort) break;
+      if (agreed >= needed && count > 0 && !(isShort && leads.hasAll({ id: peer.id, peer }))) break;
       if (await this.#compare(peer, address, mayExchange, agreed < needed)) agreed++;
     }
     if (agreed < needed) return false;
-    if (this.#comparedIn.size >= AGREED_MAX) this.#comparedIn.clear();
-    this.#comparedIn.set(address.name, ledSinceUs);
+    this.note(address, ledSinceUs);
     return true;
   }
 

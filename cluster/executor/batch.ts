@@ -240,10 +240,15 @@ export class Batch {
     return this.#silentMs <= HELD_MS && this.#hasSameLeaders();
   }
 
+  /** Whether other leaders may be about to revoke its locks. A retry would take as long. */
+  get isTooSlow(): boolean {
+    return this.remote !== undefined && this.#silentMs > COMMIT_MS_MAX;
+  }
+
   /** Whether all leaders still grant the locks. One that has lost sight of this node for a moment has given them to others. */
   async holdsLocks(): Promise<boolean> {
     while (this.#silentMs > HELD_MS) {
-      if ((this.remote !== undefined && this.#silentMs > COMMIT_MS_MAX) || !(await this.#renew())) return false;
+      if (this.isTooSlow || !(await this.#renew())) return false;
     }
     return this.#hasSameLeaders();
   }

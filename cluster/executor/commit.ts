@@ -18,8 +18,7 @@ import { Growth } from '../collections/growth.js';
 import { keyHeld } from '../collections/key-held.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { HEAD_AGAIN_MS, ROWS_WRITTEN_AT_ONCE, SMALL_BYTES_MAX } from '../collections/limits.js';
-import type { DirtyRow } from '../collections/many-rows.js';
-import { ManyRows } from '../collections/many-rows.js';
+import type { DirtyRow, ManyRows } from '../collections/many-rows.js';
 import type { Failure } from '../failure.js';
 import { inParts } from '../in-parts.js';
 import { sleep } from '../ports/timers.js';
@@ -27,7 +26,7 @@ import { placementOf, unreachableQuorum } from '../quorum/key-placement.js';
 import { beforeWriting, SharedOutcome } from '../quorum/outcome.js';
 import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
 import { writeAll } from '../quorum/write-all.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { clockIn } from '../version/codec.js';
 import { collectionClock, elementCount } from '../version/collection.js';
@@ -36,10 +35,12 @@ import { COUNTERS_PER_MS } from '../version/hybrid-clock.js';
 import { keyExpiryMs } from '../version/key-expiry.js';
 import { COLLECTION, LARGE } from '../version/kinds.js';
 import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../wire/limits.js';
-import { Batch } from './batch.js';
+import type { Batch } from './batch.js';
 import { LEADER_GONE } from './job.js';
 import { ENCODED_AT_ONCE_MAX } from './limits.js';
-import { Slot } from './slot.js';
+import type { Slot } from './slot.js';
+
+const TOO_SLOW: Failure = { code: 'Overloaded', reason: 'the transaction took too long' };
 
 type Done = (failure: Failure | undefined) => void;
 
@@ -253,7 +254,10 @@ export class Commit {
       const failure = this.#batch.replace(slot, { tombstone: false, kind: LARGE, expiryMs, value });
       if (failure !== undefined) return failure;
     }
-    if (slot.object !== slot.key.object && slot.object !== null) this.#add(slot, slot.address, slot.object);
+    if (slot.object === slot.key.object || slot.object === null) return undefined;
+    // Replicas take the rows as a bulk write only if the header comes before them.
+    this.#rows.unshift({ address: slot.address, object: slot.object });
+    this.#slots.unshift(slot);
     return undefined;
   }
 
@@ -293,6 +297,7 @@ export class Commit {
     });
     if (failure !== undefined || slot.object === null) return failure;
     if (grown.rowNames !== undefined && source.isLocal) large.noteGrown(address, grown.rowNames);
+    if (slot.remoteLeader === undefined) large.agreement.note(address);
     this.#add(slot, address, slot.object);
     return undefined;
   }
@@ -336,6 +341,7 @@ export class Commit {
   #abort(failure: Failure | undefined): void {
     // Their logs are drained, so they cannot be rolled back.
     this.#batch.abort(this.#isTooLarge || this.#dirty.size > 0);
-    this.#done(failure?.code === 'Unavailable' ? LEADER_GONE : failure);
+    if (failure === LEADER_GONE && this.#batch.isTooSlow) this.#done(TOO_SLOW);
+    else this.#done(failure?.code === 'Unavailable' ? LEADER_GONE : failure);
   }
 }
