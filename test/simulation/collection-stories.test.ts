@@ -138,11 +138,12 @@ test.serial('commands of other nodes wait while a set with thousands of members 
   const other = story.another(lead, second, third);
   story.slow(second, third);
   const members = Array.from({ length: 8_000 }, (_, at) => `m${at}`);
-  t.is(await story.run(lead, 'sadd', key, ...members), ':8000');
+  const growing = story.command(lead, 'sadd', key, ...members);
   const askedMs = story.nowMs;
   t.is(await story.run(other, 'sadd', key, 'new'), ':1');
   t.true(story.nowMs - askedMs > 2 * SECOND_MS);
   t.is(await story.run(other, 'scard', key), ':8001');
+  t.is(growing.answer, ':8000');
 });
 
 test.serial('a lead that was away writes to a large set before it has all that it has missed', async (t) => {

@@ -43,7 +43,8 @@ function wholeKey(): (words: Words) => string {
       ),
     );
     live ??=
-      command.type && OneRow.open(command.type, { newest: undefined, beside: [], seen: new Map(), flushedUpTo: 0, nowMs: 1 }, key);
+      command.type &&
+      OneRow.open(command.type, { newest: undefined, beside: [], seen: new Map(), flushedUpTo: 0, nowMs: 1 }, key);
     live?.log.beginCommand();
     const reply = command.run(live, key);
     return wordsOf((Buffer.isBuffer(reply) ? reply : workNow(reply)).toString());
@@ -81,7 +82,8 @@ for (const how of ['has died', 'was started again'] as const) {
     t.timeout(BUSY_MS);
     const story = await Story.begin([STRICT_ROW], 3, { smallElementsMax: SMALL });
     const [list, first, second] = story.key();
-    const stream = story.keyLedBy(first);
+    // The hash tag gives it the same replicas, and so the same next leader.
+    const stream = `{${list}}stream`;
     const whole = wholeKey();
     const wholeStream = wholeKey();
     const expected = (commands: readonly Words[]): string[] =>

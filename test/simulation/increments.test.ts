@@ -1,5 +1,5 @@
 /**
- * Increments are written before other replicas are read. Here the node that is asked has missed what was written last, as
+ * The node that is asked for an increment has missed what was written last, as
  * that node's messages to it are late, and nothing may be lost or counted twice for it.
  */
 import test, { type ExecutionContext } from 'ava';
@@ -53,7 +53,6 @@ async function read(staged: Staged, { node }: Machine): Promise<string> {
 async function missing(t: ExecutionContext, value: string, answer: string, left: string): Promise<void> {
   const staged = await Staged.begin({ nodes: 3, keys: 1, sloppy: true, tampering: {}, reconcile: 'newest' });
   const { machines, network } = staged.cluster;
-  let isCompared = false;
   for (const [place, behind] of machines.entries()) {
     const writer = machines[(place + 1) % machines.length] ?? behind;
     await set(staged, writer, '5');
@@ -63,14 +62,10 @@ async function missing(t: ExecutionContext, value: string, answer: string, left:
     t.is(await increment(staged, behind), '7');
     network.stall(writer.host, behind.host, LATE_US);
     await set(staged, writer, value);
-    const { coordinated_gets: gets = 0, coordinated_puts: puts = 0 } = behind.node?.counters ?? {};
     t.is(await increment(staged, behind), answer);
-    const { counters } = behind.node ?? {};
-    isCompared ||= (counters?.coordinated_gets ?? 0) > gets && (counters?.coordinated_puts ?? 0) > puts + 1;
     await staged.settle();
     for (const machine of machines) t.is(await read(staged, machine), left);
   }
-  t.true(isCompared, 'one of the nodes has written, read and written again');
 }
 
 test.serial('an increment adds to a number that its node had missed, once', async (t) => {

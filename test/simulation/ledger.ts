@@ -9,6 +9,7 @@
  * - what runs after its client was answered (an attempt of it was late) supersedes nothing that came after the answer.
  */
 
+import { Batch } from '../../cluster/executor/batch.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import { decodeObject, type ObjectBytes } from '../../cluster/version/codec.js';
 import { type Dot, hasSeen, isLive, type Sibling, type VersionedObject } from '../../cluster/version/object.js';
@@ -22,6 +23,22 @@ const NOTHING: ReadonlySet<DotName> = new Set();
 export function dotName({ actor, counter }: Dot): DotName {
   return `${actor}:${counter}`;
 }
+
+/** By replica, then by key and dot: the object on which a batch built a write. A batch stores only the last of its objects. */
+const BUILT_ON = new WeakMap<object, Map<string, ObjectBytes>>();
+
+const { write: writeInBatch } = Batch.prototype;
+Batch.prototype.write = function (slot, ...rest) {
+  const before = slot.object;
+  const failure = writeInBatch.call(this, slot, ...rest);
+  const builtOn = BUILT_ON.get(this.around.quorum.replica);
+  if (builtOn === undefined || before === null || before === slot.key.object || slot.object === null) return failure;
+  const { clock } = decodeObject(before);
+  for (const { dot } of decodeObject(slot.object).siblings) {
+    if (!hasSeen(clock, dot)) builtOn.set(`${nameOfRow(slot.address)} ${dotName(dot)}`, before);
+  }
+  return failure;
+};
 
 /** A write that some node minted a dot for. */
 export interface Minted {
@@ -53,6 +70,7 @@ export class Ledger {
   readonly #answeredAt = new Map<number, number>();
   /** By key: the requests for which a tombstone may be written. */
   readonly #deletes = new Map<string, number[]>();
+  readonly #builtOn = new Map<string, ObjectBytes>();
   #order = 0;
   /** By key: what was reaped, and all that it had superseded. */
   readonly #reaped = new Map<string, Set<DotName>>();
@@ -90,6 +108,7 @@ export class Ledger {
     nowMs: () => number,
   ): void {
     const { clock, replica } = node;
+    BUILT_ON.set(replica, this.#builtOn);
     const drop = replica.drop.bind(replica);
     replica.drop = (address, fingerprint, waiter) => {
       const record = replica.peek(address);
@@ -219,6 +238,12 @@ export class Ledger {
     if (minted === undefined) {
       minted = new Map();
       this.#minted.set(key, minted);
+    }
+    for (const { dot } of after.siblings) {
+      const earlier = minted.has(dotName(dot)) ? undefined : this.#builtOn.get(`${key} ${dotName(dot)}`);
+      if (earlier === undefined) continue;
+      this.#mint(host, atMs, key, before, earlier);
+      break;
     }
     const fresh = after.siblings.filter(({ dot }) => !minted.has(dotName(dot)));
     if (fresh.length === 0) this.#violation(`${host} wrote ${key} without a dot of its own: a dot was minted twice`);

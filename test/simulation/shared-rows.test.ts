@@ -12,6 +12,8 @@ const SECOND_MS = 1_000;
 const GONE_MS = 3_000;
 const LONG_MS = 15_000;
 const MANY = Array.from({ length: 700 }, (_, at) => `old${at}`);
+/** The rows that they share when they are pushed together. */
+const MANY_ROWS = 14;
 const LETTERS = [...'abcdefghij'];
 
 /** A large list that ends with the letters, which share a row. */
@@ -69,10 +71,10 @@ test.serial('what is pushed together to a large list shares a row', async (t) =>
   t.timeout(BUSY_MS);
   const story = await Story.begin();
   const [key, lead, second, third] = await withLetters(story);
-  for (const machine of [lead, second, third]) t.is(rowsAt(machine, key), MANY.length + 1, machine.host);
+  for (const machine of [lead, second, third]) t.is(rowsAt(machine, key), MANY_ROWS + 1, machine.host);
   t.is(await story.run(lead, 'rpush', key, 'x', 'y'), ':712');
   await story.pass(SECOND_MS);
-  t.is(rowsAt(second, key), MANY.length + 2);
+  t.is(rowsAt(second, key), MANY_ROWS + 2);
   t.is(await story.run(story.another(lead, second, third), 'lrange', key, '-4', '-1'), 'i j x y');
 });
 
@@ -141,7 +143,8 @@ test.serial('entries that are added together to a large stream share a row', asy
   const before = rowsAt(lead, key) ?? 0;
   await add(story, lead, key, 2_001, LETTERS);
   await story.pass(SECOND_MS);
-  for (const machine of [lead, second, third]) t.is(rowsAt(machine, key), before + 1, machine.host);
+  // The first one starts a batch at once, and the others share the next.
+  for (const machine of [lead, second, third]) t.is(rowsAt(machine, key), before + 2, machine.host);
   t.is(await story.run(third, 'xlen', key), `:${MANY.length + 2 * LETTERS.length}`);
 });
 

@@ -137,26 +137,32 @@ test.serial('a deletion that is run again leaves the lock that somebody else has
   t.deepEqual(new Set(await story.readEverywhere(lock)), new Set(['second']));
 });
 
-test.serial('what a transaction writes on top of what was flushed meanwhile is gone too', async (t) => {
-  t.timeout(BUSY_MS);
-  const story = await Story.begin();
-  const [key, lead, , third] = story.key();
-  const before = story.transact(lead, [key], async (within) => put(within, key, '5'));
-  await story.until('the first value', () => before.answer === 'done');
-  let saw: readonly string[] = [];
-  let isFlushed = false;
-  const asked = story.transact(third, [key], async (within) => {
-    saw = await read(within, key);
-    while (!isFlushed) await story.later(1);
-    put(within, key, '6');
+for (const [title, writesFirst] of [
+  ['what a transaction has written on top of a value is gone too if that is flushed before the commit', true],
+  ['a transaction that uses a key again after a flush runs again', false],
+] as const) {
+  test.serial(title, async (t) => {
+    t.timeout(BUSY_MS);
+    const story = await Story.begin();
+    const [key, lead, , third] = story.key();
+    const before = story.transact(lead, [key], async (within) => put(within, key, '5'));
+    await story.until('the first value', () => before.answer === 'done');
+    let saw: readonly string[] = [];
+    let isFlushed = false;
+    const asked = story.transact(third, [key], async (within) => {
+      saw = await read(within, key);
+      if (writesFirst) put(within, key, '6');
+      while (!isFlushed) await story.later(1);
+      if (!writesFirst) put(within, key, '6');
+    });
+    await story.until('it to read', () => saw.length > 0);
+    await story.flush(lead);
+    isFlushed = true;
+    await story.until('it to end', () => asked.answer !== undefined);
+    t.deepEqual(saw, writesFirst ? ['5'] : []);
+    t.deepEqual(new Set(await story.readEverywhere(key)), new Set([writesFirst ? undefined : '6']));
   });
-  await story.until('it to read', () => saw.length > 0);
-  await story.flush(lead);
-  isFlushed = true;
-  await story.until('it to end', () => asked.answer !== undefined);
-  t.deepEqual(saw, ['5']);
-  t.deepEqual(new Set(await story.readEverywhere(key)), new Set([undefined]));
-});
+}
 
 test.serial('a key that expires while a transaction runs is there for all of its commands', async (t) => {
   t.timeout(BUSY_MS);
