@@ -21,7 +21,7 @@ test('a replica whose copy of an element does not come does not count as read', 
   const sibling = { dot, tombstone: false, expiryMs: 0, value: Buffer.from('v') };
   const object = encodeObject({ clock: new Map([[ACTOR, dot.counter]]), siblings: [sibling] });
 
-  const inVain = new Agreement(node).ofRows(owner, [row]);
+  const inVain = new Agreement(node).onRows(owner, [row]);
   for (const peer of [first, second]) {
     await step();
     peer.queries.at(-1)?.reply(DIFFERS);
@@ -31,7 +31,7 @@ test('a replica whose copy of an element does not come does not count as read', 
   await step();
   t.false(await inVain);
 
-  const read = new Agreement(node).ofRows(owner, [row]);
+  const read = new Agreement(node).onRows(owner, [row]);
   await step();
   first.queries.at(-1)?.reply(DIFFERS);
   await step();
@@ -41,7 +41,7 @@ test('a replica whose copy of an element does not come does not count as read', 
   t.not(node.replica.peek(row), null);
   t.is(first.puts.length, 0, 'it has that already');
 
-  const same = new Agreement(node).ofRows(owner, [row]);
+  const same = new Agreement(node).onRows(owner, [row]);
   await step();
   first.queries.at(-1)?.fail('timeout');
   await step();

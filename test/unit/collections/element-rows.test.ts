@@ -1,10 +1,9 @@
 import test from 'ava';
-import { elementsIn } from '../../../cluster/collections/element-rows.js';
+import { elementsIn, writtenOf } from '../../../cluster/collections/element-rows.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import { encodeObject } from '../../../cluster/version/codec.js';
 import type { Element } from '../../../cluster/version/collection.js';
 import { added } from '../../../cluster/version/sums.js';
-import { addressAt } from '../address-at.js';
 
 const ACTOR = '0a'.repeat(8) as ActorId;
 
@@ -13,10 +12,9 @@ test('a number to which something was added has a row, however long it is', (t) 
   const sums = added('hash', undefined, '1', dot);
   for (const digits of [1, 255, 256, 400]) {
     const element: Element = { name: 'n', value: Buffer.alloc(digits, '1'), dot, expiryMs: 0, ...(sums && { sums }) };
-    const [row] = rowsOf(addressAt(0, 0, 'key'), [['n', element]]);
-    const siblings = (row?.written ?? []).map((written) => ({ ...written, value: Buffer.from(written.value), dot }));
+    const siblings = [{ ...writtenOf(element), dot }];
     const object = encodeObject({ clock: new Map([[ACTOR, 7]]), siblings });
-    const read = elementsIn('n', object, { type: 'hash', hidden: new Map() }, 1);
+    const read = elementsIn('n', object, { type: 'hash', hidden: new Map(), grownFrom: new Map() }, 1);
     t.is(read.elements[0]?.value.toString(), '1'.repeat(digits));
   }
 });

@@ -16,7 +16,7 @@ const GOVERNOR = { admit: () => Promise.resolve(true) };
 /** A node alone, where a string has taken the place of a large collection. */
 async function withRemains(aheadUs: number): Promise<{ scripted: ScriptedNode; owner: Address; sweep: ElementSweep }> {
   const scripted = await ScriptedNode.open({ nodes: 1, keyspace: { n: 1, r: 1, w: 1 } });
-  const { node } = scripted;
+  const { core, node } = scripted;
   node.hybridClock.observe(node.hybridClock.nowUs() + aheadUs);
   const owner = addressAt(0, 0, 'key');
   for (const address of [owner.element('a'), owner.element('b'), owner]) {
@@ -25,7 +25,7 @@ async function withRemains(aheadUs: number): Promise<{ scripted: ScriptedNode; o
     const object = encodeObject({ clock: new Map([[ACTOR, dot.counter]]), siblings: [sibling] });
     node.replica.merge(address, object, BUFFER, { stored: () => undefined });
   }
-  return { scripted, owner, sweep: new ElementSweep(node, GOVERNOR) };
+  return { scripted, owner, sweep: new ElementSweep(node, core.large, core.sweepLocks, GOVERNOR) };
 }
 
 test('the rows of a replaced collection are deleted though counters are a year ahead of the time of day', async (t) => {
@@ -44,7 +44,7 @@ test('the rows of a replaced collection are deleted though counters are a year a
 
 test('a key is free again when its sweep has failed', async (t) => {
   const { scripted, owner, sweep } = await withRemains(0);
-  const { keyLines, replica } = scripted.node;
+  const { replica } = scripted.node;
   let ended: Promise<unknown> | undefined;
   replica.elements.page = () => {
     ended = t.throwsAsync(sweep.stop(), { message: 'broken' });
@@ -54,12 +54,12 @@ test('a key is free again when its sweep has failed', async (t) => {
   await scripted.advance(1.5 * SWEEP_PERIOD_MS);
   t.truthy(ended);
   await ended;
-  t.true(keyLines.isFree(owner.name));
+  t.true(scripted.core.routing.table.isFree(owner.name));
 });
 
 test('a sweep ends with its node, also where a transaction has the key and gives it back no more', async (t) => {
   const { scripted, owner, sweep } = await withRemains(0);
-  scripted.node.keyLines.hold(owner.name);
+  t.true(scripted.core.routing.table.tryLock(owner.name));
   sweep.start();
   await scripted.advance(1.5 * SWEEP_PERIOD_MS);
   await t.notThrowsAsync(scripted.world.timers.until(sweep.stop()));
@@ -71,14 +71,15 @@ for (const [name, isAwaited, pauseMs] of [
 ] as const) {
   test(name, async (t) => {
     const { scripted, owner, sweep } = await withRemains(0);
-    const { keyLines, replica, world } = scripted.node;
+    const { replica, world } = scripted.node;
+    const { table } = scripted.core.routing;
     const { elements } = replica;
     const page = elements.page.bind(elements);
     const beganMs: number[] = [];
     elements.takeEmptied = () => [];
     elements.page = async (of, from) => {
       beganMs.push(world.clock.nowMs());
-      if (isAwaited) keyLines.enter(owner.name, { begin: () => keyLines.leave(owner.name) });
+      if (isAwaited) table.lock(owner.name, () => table.unlock(owner.name));
       await new Promise<void>((resolve) => world.timers.after(PAGE_MS, resolve));
       return page(of, from, 1);
     };

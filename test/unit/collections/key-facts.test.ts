@@ -1,4 +1,6 @@
 import test from 'ava';
+import { workNow } from '../../../cluster/collections/key-command.js';
+import { OneRow } from '../../../cluster/collections/one-row.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import {
   askingFacts,
@@ -11,20 +13,22 @@ import {
   TRIMMED,
   WAS_MISSING,
 } from '../../../server/collections/key-facts.js';
-import { commandSetOf, encodeRequest } from '../../../server/collections/key-function.js';
-import { keyFunctions } from '../../../server/commands/table.js';
+import { encodeRequest } from '../../../server/collections/key-function.js';
+import { COMMANDS, heldOf, Side } from './side.js';
 
-const openWith = commandSetOf(keyFunctions);
-
-function openKey() {
-  let counter = 1;
-  return openWith({
-    newest: undefined,
-    seen: new Map(),
-    flushedUpTo: 0,
-    nowMs: 1,
-    dot: () => ({ actor: '1'.repeat(16) as ActorId, counter: counter++ }),
-  });
+/** Runs requests on one value, of the type of the first. */
+function openKey(): { run(request: Buffer): Buffer } {
+  const side = new Side('1'.repeat(16) as ActorId);
+  let live: OneRow | undefined;
+  return {
+    run(request) {
+      const command = COMMANDS.decode(request);
+      live ??= command.type && OneRow.open(command.type, heldOf(null), side);
+      live?.log.beginCommand();
+      const running = command.run(live, side);
+      return Buffer.isBuffer(running) ? running : workNow(running);
+    },
+  };
 }
 
 function requestOf(line: string): Buffer {

@@ -1,17 +1,18 @@
+import assert from 'node:assert/strict';
 import test from 'ava';
-import type { KeyHeld } from '../../../cluster/collections/data-type.js';
-import { LargeCollections } from '../../../cluster/collections/large-collections.js';
+import type { DataType } from '../../../cluster/collections/data-type.js';
+import { dataTypeOf, type Need } from '../../../cluster/collections/key-command.js';
 import { GIVEN_AT_ONCE, OPENED_AT_ONCE } from '../../../cluster/collections/limits.js';
+import type { ManyRows } from '../../../cluster/collections/many-rows.js';
 import { BUFFER } from '../../../cluster/replica/replica.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import { encodeObject } from '../../../cluster/version/codec.js';
 import { type CollectionType, encodeCollection } from '../../../cluster/version/collection.js';
 import { COLLECTION, LARGE } from '../../../cluster/version/kinds.js';
 import { encodeHead } from '../../../cluster/version/large-collection.js';
-import { commandSetOf, encodeRequest } from '../../../server/collections/key-function.js';
-import { keyFunctions } from '../../../server/commands/table.js';
 import { addressAt } from '../address-at.js';
 import { ScriptedNode } from '../scripted-node.js';
+import { COMMANDS, heldOf, requestOf } from './side.js';
 
 const ACTOR = '0a'.repeat(8) as ActorId;
 const ROWS = 2.5 * OPENED_AT_ONCE;
@@ -25,28 +26,25 @@ const KINDS: readonly { type: CollectionType; value: Buffer; length: string; per
 ];
 
 for (const { type, value, length, perRow } of KINDS) {
-  test(`a ${type} with many elements is opened some at a time, with turns for others between`, async (t) => {
-    const scripted = await ScriptedNode.open({
+  test(`a ${type} with many elements is loaded in steps, in different ticks`, async (t) => {
+    const turns: number[] = [];
+    let turn = 0;
+    const plain = dataTypeOf(COMMANDS, type);
+    let taken = 0;
+    const take: DataType['take'] = (into, changes) => {
+      turns.push(turn);
+      taken += changes.size;
+      world.timers.endOfTurn(() => turn++);
+      t.true(changes.size < GIVEN_AT_ONCE + perRow);
+      plain.take?.(into, changes);
+    };
+    const commands = { ...COMMANDS, types: new Map([[type, { ...plain, take }]]) };
+    const { core, node, world } = await ScriptedNode.open({
       nodes: 1,
       keyspace: { n: 1, r: 1, w: 1 },
       memoryBytesMax: 100_000_000,
+      core: { commands, oneRowElementsMax: 10 },
     });
-    const { world } = scripted;
-    const turns: number[] = [];
-    let turn = 0;
-    const openWith: OpenWith = (held) => {
-      t.deepEqual(held.elements, []);
-      const key = commandSetOf(keyFunctions)(held);
-      const take = key.take.bind(key);
-      key.take = (changes) => {
-        turns.push(turn);
-        world.timers.endOfTurn(() => turn++);
-        t.true(changes.size < GIVEN_AT_ONCE + perRow);
-        return take(changes);
-      };
-      return key;
-    };
-    const node = Object.assign(scripted.node, { openWith });
     const owner = addressAt(0, 0, 'key');
     for (let at = 0; at < ROWS / perRow; at++) {
       const dot = { actor: ACTOR, counter: node.hybridClock.next() };
@@ -63,45 +61,38 @@ for (const { type, value, length, perRow } of KINDS) {
       const object = encodeObject({ clock, siblings: [sibling] });
       node.replica.merge(owner.element(name), object, BUFFER, { stored: () => undefined });
     }
-    const head = { kind: LARGE, tombstone: false, expiryMs: 0, value: encodeHead({ type, hidden: new Map() }) };
-    const held: KeyHeld = {
-      newest: { ...head, dot: { actor: ACTOR, counter: node.hybridClock.next() } },
-      seen: new Map(),
-      flushedUpTo: 0,
-      nowMs: world.clock.nowMs(),
-      dot: () => ({ actor: ACTOR, counter: node.hybridClock.next() }),
+    const header = encodeHead({ type, hidden: new Map(), grownFrom: new Map() });
+    const nextDot = () => ({ actor: ACTOR, counter: node.hybridClock.next() });
+    const newest = { kind: LARGE, tombstone: false, expiryMs: 0, value: header, dot: nextDot() };
+    const nowMs = world.clock.nowMs();
+    const key = {
+      address: owner,
+      held: { ...heldOf(null), newest, nowMs },
+      remoteLeader: undefined,
+      leaderRows: undefined,
+      summary: undefined,
+      nextDot,
     };
-    const open = await world.timers.until(new LargeCollections(node).current(owner, held));
-    if ('code' in open) return t.fail(open.code);
-    const request = encodeRequest([Buffer.from(length), Buffer.from('key')], 2);
-    t.is(open.key.run(request).toString(), `:${ROWS}\r\n`);
+    const load = async (need: Need): Promise<ManyRows> => {
+      const rows = await world.timers.until(core.large.load(key, undefined, [need]));
+      assert(!('code' in rows));
+      return rows;
+    };
+    const run = (rows: ManyRows, ...words: string[]): string =>
+      String(COMMANDS.decode(requestOf(words)).run(rows, { nowMs, place: 0, isManyRows: true, nextDot }));
+
+    t.is(run(await load({ kind: 'all' }), length, 'key'), `:${ROWS}\r\n`);
+    t.is(taken, ROWS);
     t.true(turns.length > 2);
     t.is(new Set(turns).size, turns.length);
-    // Where a request names elements, only these are read.
-    const opening = commandSetOf(keyFunctions);
-    const few: (readonly [elements: number, others: number])[] = [];
-    const openNamed = Object.assign(
-      (part: KeyHeld) => {
-        few.push([part.elements?.length ?? 0, part.others ?? 0]);
-        return opening(part);
-      },
-      { namesIn: opening.namesIn },
-    );
-    const large = new LargeCollections(Object.assign(node, { openWith: openNamed, smallElementsMax: 10 }));
-    const words = [type === 'zset' ? 'ZSCORE' : type === 'set' ? 'SISMEMBER' : 'HGET', 'key', '000000007'];
-    const looks = [
-      encodeRequest(
-        words.map((word) => Buffer.from(word)),
-        2,
-      ),
-      request,
-    ];
-    const part = await world.timers.until(large.few.named(owner, held, looks));
-    if (type === 'list') return t.is(part, undefined);
-    if (part === undefined || 'code' in part) return t.fail();
-    t.deepEqual(few, [[1, ROWS - 1]]);
-    t.is(part.key.run(request).toString(), `:${ROWS}\r\n`);
-    t.not(part.key.run(looks[0] ?? request).toString(), '$-1\r\n');
-    return undefined;
+    if (type === 'list') return;
+
+    // If a command names its elements, only these are loaded.
+    taken = 0;
+    const part = await load({ kind: 'names', names: ['000000007'], isLookup: false });
+    t.is(taken, 1);
+    t.is(run(part, length, 'key'), `:${ROWS}\r\n`);
+    const lookup = type === 'zset' ? 'ZSCORE' : type === 'set' ? 'SISMEMBER' : 'HGET';
+    t.notRegex(run(part, lookup, 'key', '000000007'), /^(\$-1|:0|-)/);
   });
 }

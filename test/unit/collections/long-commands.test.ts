@@ -1,30 +1,49 @@
 /** Commands that look at very many elements, or change them, let others have their turn between. */
+
+import assert from 'node:assert/strict';
 import test from 'ava';
-import type { KeyHeld } from '../../../cluster/collections/data-type.js';
-import type { OpenKey } from '../../../cluster/executor/keys.js';
+import { dataTypeOf, type KeyContext } from '../../../cluster/collections/key-command.js';
+import type { LiveValue } from '../../../cluster/collections/live-value.js';
+import { OneRow } from '../../../cluster/collections/one-row.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import type { CollectionType, Element } from '../../../cluster/version/collection.js';
 import { LARGE } from '../../../cluster/version/kinds.js';
 import { encodeHead } from '../../../cluster/version/large-collection.js';
-import { commandSetOf, encodeRequest } from '../../../server/collections/key-function.js';
 import { ITEMS_A_STEP } from '../../../server/collections/work.js';
-import { keyFunctions } from '../../../server/commands/table.js';
+import { COMMANDS, heldOf, requestOf } from './side.js';
 
 const SIZE = 4 * ITEMS_A_STEP;
 const dot = { actor: '0a'.repeat(8) as ActorId, counter: 1 };
-const openWith = commandSetOf(keyFunctions);
+const KEY: KeyContext = { nowMs: 1, place: 0, isManyRows: true, nextDot: () => dot };
+
+function emptyValue(type: CollectionType, held = heldOf(null)): LiveValue {
+  const live = OneRow.open(dataTypeOf(COMMANDS, type), held, KEY);
+  assert(live !== undefined);
+  return live;
+}
+
+/** Returns the reply, and how often the command has paused. */
+function run(live: LiveValue, words: readonly string[], inPause?: () => void): { answer: Buffer; pauses: number } {
+  live.log.beginCommand();
+  const running = COMMANDS.decode(requestOf(words)).run(live, KEY);
+  if (Buffer.isBuffer(running)) return { answer: running, pauses: 0 };
+  for (let pauses = 0; ; pauses++) {
+    const { done, value } = running.next();
+    if (done === true) return { answer: value, pauses };
+    inPause?.();
+  }
+}
 
 /** The elements of a stream with a group that has had all entries. */
 const OF_STREAM = ((): readonly Element[] => {
-  const stream = openWith({ newest: undefined, seen: new Map(), flushedUpTo: 0, nowMs: 1, dot: () => dot });
-  const bytesOf = (words: readonly string[]): Buffer[] => words.map((word) => Buffer.from(word));
-  for (let at = 1; at <= SIZE; at++) stream.run(encodeRequest(bytesOf(['xadd', 'key', `${at}-0`, 'f', 'v']), 2));
-  stream.run(encodeRequest(bytesOf(['xgroup', 'key', 'create', 'g', '$']), 2));
-  return stream.elements();
+  const stream = emptyValue('stream');
+  for (let at = 1; at <= SIZE; at++) run(stream, ['xadd', 'key', `${at}-0`, 'f', 'v']);
+  run(stream, ['xgroup', 'key', 'create', 'g', '$']);
+  return [...stream.each()];
 })();
 
 /** A large collection. Its scores rise with its names. */
-function opened(type: CollectionType): OpenKey {
+function opened(type: CollectionType): LiveValue {
   const elements = Array.from({ length: type === 'stream' ? 0 : SIZE }, (_, at): Element => {
     const value = Buffer.alloc(type === 'set' ? 0 : 8);
     if (type !== 'set') value.writeDoubleLE(at);
@@ -34,11 +53,12 @@ function opened(type: CollectionType): OpenKey {
     kind: LARGE,
     tombstone: false,
     expiryMs: 0,
-    value: encodeHead({ type, hidden: new Map() }),
+    value: encodeHead({ type, hidden: new Map(), grownFrom: new Map() }),
     dot,
   };
-  const held: KeyHeld = { newest, elements, seen: new Map(), flushedUpTo: 0, nowMs: 1, dot: () => dot };
-  return openWith(type === 'stream' ? { ...held, elements: OF_STREAM } : held);
+  const live = emptyValue(type, { ...heldOf(null), newest });
+  live.take(new Map((type === 'stream' ? OF_STREAM : elements).map((element) => [element.name, element])));
+  return live;
 }
 
 function nameOf(at: number): string {
@@ -75,28 +95,17 @@ const CASES: readonly (readonly [CollectionType, name: string, words: readonly s
 ];
 
 for (const [type, name, words, left] of CASES) {
-  test(`others have their turn during a long ${name}${name === 'xgroup' ? ` ${words[0]}` : ''}, and its answer is the same`, async (t) => {
-    const request = encodeRequest(
-      [name, 'key', ...words].map((word) => Buffer.from(word)),
-      2,
-    );
+  test(`a long ${name}${name === 'xgroup' ? ` ${words[0]}` : ''} pauses, and other commands in between do not change its answer`, (t) => {
+    const request = [name, 'key', ...words];
     const [inSteps, atOnce] = [opened(type), opened(type)];
-    let isOver = false;
-    let turns = 0;
-    const count = (): void => {
-      turns++;
-      if (!isOver) setImmediate(count);
-    };
-    setImmediate(count);
-    const answer = await inSteps.runInSteps(request);
-    isOver = true;
-    t.true(turns >= SIZE / ITEMS_A_STEP - 1, `${turns}`);
-    const whole = atOnce.run(request);
-    // What is drawn by chance only has the same length.
+    const { answer, pauses } = run(inSteps, request, () => run(emptyValue('list'), ['lrange', 'other', '0', '-1']));
+    t.true(pauses >= SIZE / ITEMS_A_STEP - 1, `${pauses}`);
+    const whole = run(atOnce, request).answer;
+    // Random replies only have the same length.
     if (name === 'spop' || name === 'hrandfield') t.is(answer.length, whole.length);
     else t.true(answer.equals(whole));
-    t.is(inSteps.elements().length, left);
-    t.deepEqual(new Set(inSteps.changes()?.keys()).size, new Set(atOnce.changes()?.keys()).size);
+    t.is([...inSteps.each()].length, left);
+    t.is(inSteps.log.drain().size, atOnce.log.drain().size);
   });
 }
 
@@ -111,7 +120,6 @@ test('what looks at few elements has nothing to prepare, also as the first comma
     ['zset', 'zrevrank', nameOf(1)],
   ];
   for (const [type, name, ...words] of cases) {
-    const args = [name, 'key', ...words].map((word) => Buffer.from(word));
-    t.true(Buffer.isBuffer(opened(type).runInSteps(encodeRequest(args, 2))), name);
+    t.is(run(opened(type), [name, 'key', ...words]).pauses, 0, name);
   }
 });

@@ -23,7 +23,10 @@ function twoSides(...before: readonly string[]): readonly [Side, Side] {
 let counter = 1;
 
 function opened(elements: readonly Element[]): Stream {
-  return new Stream(elements, new ElementLog(() => ({ actor: 'a'.repeat(16) as ActorId, counter: counter++ })));
+  return new Stream(
+    elements,
+    new ElementLog({ nextDot: () => ({ actor: 'a'.repeat(16) as ActorId, counter: counter++ }) }),
+  );
 }
 
 const GIVEN = ['XADD 1-1 f v1', 'XADD 2-1 f v2', 'XADD 3-1 f v3', 'XGROUP create g 0'];

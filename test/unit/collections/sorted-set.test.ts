@@ -2,11 +2,12 @@ import test from 'ava';
 import fc from 'fast-check';
 import { ElementLog } from '../../../cluster/collections/element-log.js';
 import { workNow } from '../../../cluster/collections/key-command.js';
+import type { Dot } from '../../../cluster/version/object.js';
 import { inOrderOfScores, type Member, SortedSet } from '../../../server/collections/sorted-set.js';
 import { byMode } from '../../run-mode.js';
 import { heapBytes } from '../heap-bytes.js';
 
-const DOT = { actor: '0011223344556677', counter: 1 } as ReturnType<ConstructorParameters<typeof Writing>[0]>;
+const DOT = { actor: '0011223344556677', counter: 1 } as Dot;
 /** So that the order has many blocks. */
 const MEMBERS = 5_000;
 
@@ -17,7 +18,7 @@ const change = fc.record({
 });
 
 function filled(): SortedSet {
-  const members = new SortedSet([], new ElementLog(() => DOT));
+  const members = new SortedSet([], new ElementLog({ nextDot: () => DOT }));
   for (let index = 0; index < MEMBERS; index++) members.set(`m${index}`, index % 97);
   return members;
 }
@@ -68,13 +69,13 @@ test('a set whose order is known is written in that order', (t) => {
     members.elements().map(({ name }) => name),
     names,
   );
-  t.deepEqual([...new SortedSet(members.elements(), new ElementLog(() => DOT)).names()], names);
+  t.deepEqual([...new SortedSet(members.elements(), new ElementLog({ nextDot: () => DOT })).names()], names);
 });
 
 test('a member takes little more memory than its name and its place in a map', (t) => {
   const count = 100_000;
   const before = heapBytes();
-  const members = new SortedSet([], new ElementLog(() => DOT));
+  const members = new SortedSet([], new ElementLog({ nextDot: () => DOT }));
   for (let index = 0; index < count; index++) {
     const name = `member:${index}`;
     members.take(new Map([[name, { name, value: Buffer.alloc(8), dot: DOT, expiryMs: 0 }]]));

@@ -14,7 +14,10 @@ let counter = 1_000;
 
 /** A stream as a node has it that has received these elements. */
 function opened(elements: readonly Element[], actor: string): Stream {
-  return new Stream(elements, new ElementLog(() => ({ actor: actor.repeat(16) as ActorId, counter: counter++ })));
+  return new Stream(
+    elements,
+    new ElementLog({ nextDot: () => ({ actor: actor.repeat(16) as ActorId, counter: counter++ }) }),
+  );
 }
 
 function id(ms: number): string {
@@ -104,7 +107,7 @@ test('a stream that gets its elements some at a time, or as others write them, i
   });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 50 }), fc.integer({ min: 1, max: 7 }), (steps, most) => {
-      const writing = new ElementLog(() => ({ actor: '1'.repeat(16) as ActorId, counter: counter++ }));
+      const writing = new ElementLog({ nextDot: () => ({ actor: '1'.repeat(16) as ActorId, counter: counter++ }) });
       const stream = new Stream([], writing);
       const follower = opened([], '2');
       let ms = 1;
@@ -123,8 +126,8 @@ test('a stream that gets its elements some at a time, or as others write them, i
           if (pending !== undefined && what === 'claim') group?.give(pending.id, consumer, ms, 2);
           else if (group !== undefined) for (const entry of read(stream, at, name)) group.give(entry, consumer, ms, 1);
         } else if (what === 'meet') {
-          follower.take(writing.changed);
-          writing.renew(() => ({ actor: '1'.repeat(16) as ActorId, counter: counter++ }));
+          follower.take(writing.drain());
+          writing.beginCommand();
           t.deepEqual(shown(follower), shown(opened(stream.elements(), '2')));
         }
       }

@@ -5,6 +5,7 @@
 
 import test from 'ava';
 import { ElementRuns } from '../../../cluster/collections/element-runs.js';
+import { Slot } from '../../../cluster/executor/slot.js';
 import { newestKind } from '../../../cluster/version/encoded.js';
 import { LARGE } from '../../../cluster/version/kinds.js';
 import { waitUntil } from '../../../scripts/processes/wait.js';
@@ -161,10 +162,10 @@ test.serial('a long list stays as a script has left it, and is read again if tha
   await client.ask('LLEN kept');
   t.is(await push('first'), ':601\r\n');
   const { change } = ElementRuns.prototype;
-  const { rows } = LentCollection.prototype;
+  const { successor } = Slot.prototype;
   t.teardown(() => {
     ElementRuns.prototype.change = change;
-    LentCollection.prototype.rows = rows;
+    Slot.prototype.successor = successor;
   });
   let rowsRead = 0;
   ElementRuns.prototype.change = function (this: ElementRuns, ...given) {
@@ -172,12 +173,10 @@ test.serial('a long list stays as a script has left it, and is read again if tha
     return change.apply(this, given);
   };
   t.deepEqual([await push('a'), await push('b'), rowsRead], [':602\r\n', ':603\r\n', 0]);
-  LentCollection.prototype.rows = async function (this: LentCollection, hasHead) {
-    await rows.call(this, hasHead);
-    return { code: 'Refused', reason: 'not now' };
-  };
+  // The commit fails after it has turned the script's writes into rows.
+  Slot.prototype.successor = () => ({ code: 'Refused', reason: 'not now' });
   t.regex(await push('lost'), /not now/);
-  LentCollection.prototype.rows = rows;
+  Slot.prototype.successor = successor;
   t.is(await push('c'), ':604\r\n');
   t.is(await client.ask('LINDEX kept -2'), '$1\r\nb\r\n');
 });

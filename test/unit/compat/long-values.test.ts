@@ -1,9 +1,8 @@
 import test from 'ava';
-import { answerSummaries } from '../../../cluster/collections/answer-summaries.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import { siblingsOffset, siblingValue } from '../../../cluster/version/encoded.js';
 import { frameBytesMax } from '../../../cluster/wire/limits.js';
-import { QUERY_KIND } from '../../../cluster/wire/queries.js';
+import { Queries } from '../../../cluster/wire/queries.js';
 import { addressAt } from '../address-at.js';
 import type { SentBody } from '../fake-peer.js';
 import {
@@ -28,20 +27,14 @@ test('a transaction takes values that are longer together than a frame', async (
     const value = String.fromCharCode(0x61 + at).repeat(VALUE_BYTES_MAX);
     lead.hold(key, objectWith({ actor: actorNamed('a'), counter: 5, value }), SLOT_OF_PEER);
   }
-  const answers = new Map([
-    [QUERY_KIND.transaction, answerTransaction(lead.node)],
-    [QUERY_KIND.collection, answerSummaries(lead.node)],
-  ] as const);
+  const served = new Queries();
+  lead.core.serve(served);
   const { queries } = scripted.peer(0);
   const pass = (sent: SentBody): void => {
-    answers.get(sent.body[0] as typeof QUERY_KIND.transaction)?.(
-      scripted.peer(1).id,
-      sent.body.subarray(1),
-      (reply) => {
-        t.true(reply.length < frameMax);
-        sent.reply(reply);
-      },
-    );
+    served.answer(scripted.peer(1).id, sent.body, (reply) => {
+      t.true(reply.length < frameMax);
+      sent.reply(reply);
+    });
   };
   const addresses = keys.map((key) => addressAt(partitionOfSlot(SLOT_OF_PEER), 0, key));
   const seen: string[] = [];

@@ -11,9 +11,14 @@ const MEMORY_BYTES = 200_000;
 const VALUE = 'v'.repeat(800);
 const ALONE = { n: 1, r: 1, w: 1 } as const;
 
+function dependenciesOf({ node, core }: ScriptedNode, flushed: Unswept[] = []) {
+  const databases = { ...core.routing.databases, unswept: () => flushed };
+  return { ...node, databases, strict: core.strict, openSession: () => core.openSession() };
+}
+
 async function alone(policy: EvictionPolicy) {
   const scripted = await ScriptedNode.open({ nodes: 1, keyspace: ALONE, memoryBytesMax: MEMORY_BYTES });
-  const evictor = new Evictor(scripted.node, policy);
+  const evictor = new Evictor(dependenciesOf(scripted), policy);
   evictor.start();
   await scripted.advance(100);
   return { scripted, evictor, client: scripted.openClient() };
@@ -37,9 +42,9 @@ test('a node that is written twice over holds no more than it may, and the keys 
 
 test('what was flushed makes room first, and that is no eviction', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 1, keyspace: ALONE, memoryBytesMax: MEMORY_BYTES });
-  const { counters, databases, hybridClock, replica } = scripted.node;
+  const { counters, hybridClock, replica } = scripted.node;
   const flushed: Unswept[] = [];
-  const evictor = new Evictor({ ...scripted.node, databases: { ...databases, unswept: () => flushed } }, 'allkeys-lru');
+  const evictor = new Evictor(dependenciesOf(scripted, flushed), 'allkeys-lru');
   evictor.start();
   const client = scripted.openClient();
   for (let i = 0; i < 400; i++) {
@@ -157,7 +162,7 @@ test('where no quorum is in reach keys are tried again now and then, and stay', 
   }
   for (const peer of scripted.peers) peer.up = false;
   const { counters } = scripted.node;
-  const evictor = new Evictor(scripted.node, 'allkeys-lru');
+  const evictor = new Evictor(dependenciesOf(scripted), 'allkeys-lru');
   evictor.start();
   await scripted.advance(10_000);
   t.is(evictor.evicted, 0);
@@ -167,7 +172,7 @@ test('where no quorum is in reach keys are tried again now and then, and stay', 
 
 test('an eviction is a write for all replicas, and what another node writes meanwhile is newer', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { durability: 'buffer' } });
-  const evictor = new Evictor(scripted.node, 'allkeys-lru');
+  const evictor = new Evictor(dependenciesOf(scripted), 'allkeys-lru');
   const written = { actor: actorNamed('e'), counter: counterAt(scripted.world, -5_000), value: 'old' };
   scripted.hold('k', objectWith(written));
   await scripted.advance(10);

@@ -1,10 +1,9 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { PUT_STORED, PUT_STORED_WITH_MORE } from '../../../cluster/quorum/put-status.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../../../cluster/version/codec.js';
 import { encodeCounter, increment } from '../../../cluster/version/counter.js';
 import { startingAt } from '../../../cluster/version/counter-fold.js';
-import { joinBytes, sameObject } from '../../../cluster/version/encoded.js';
+import { joinBytes } from '../../../cluster/version/encoded.js';
 import { foldSiblings } from '../../../cluster/version/folded.js';
 import { COUNTER } from '../../../cluster/version/kinds.js';
 import type { Sibling } from '../../../cluster/version/object.js';
@@ -33,7 +32,7 @@ class Replica {
     const gets = this.peer.gets.filter(({ isAnswered }) => !isAnswered);
     for (const put of puts) {
       this.held = joinBytes(this.held, put.object);
-      put.reply(put.compares && !sameObject(this.held, put.object) ? PUT_STORED_WITH_MORE : PUT_STORED);
+      put.reply();
     }
     for (const get of gets) get.reply(this.held);
     return puts.length + gets.length > 0;
@@ -63,8 +62,8 @@ async function open(value = 5n) {
   const base = counterObject(epoch, value);
   scripted.hold('k', base);
   const replicas = scripted.peers.map((peer) => new Replica(peer, base));
-  const settle = (): void => {
-    while (replicas.map((replica) => replica.answer()).includes(true));
+  const settle = async (): Promise<void> => {
+    while (replicas.map((replica) => replica.answer()).includes(true)) await scripted.advance(0);
   };
   return { scripted, epoch, base, replicas, settle, client: scripted.openClient() };
 }
@@ -78,33 +77,25 @@ function shownIn(object: ObjectBytes | null | undefined, nowMs: number): string 
   return newest === undefined || newest.tombstone ? undefined : newest.value.toString();
 }
 
-test('an increment of a counter is answered after one round, where the replicas hold no more', async (t) => {
-  const { scripted, client, replicas } = await open();
+test('an increment of a counter takes one read and one write', async (t) => {
+  const { scripted, client, settle } = await open();
   await adds(scripted, client, 2n);
-  t.is(replicas[0]?.answer(), true);
+  await settle();
   t.like(client.last(), { applied: true, previous: '7', failure: undefined });
   t.deepEqual(
-    scripted.peers.map(({ gets }) => gets.length),
-    [0, 0],
+    scripted.peers.map(({ gets, puts }) => [gets.length, puts.length]),
+    [
+      [1, 1],
+      [0, 1],
+    ],
   );
-});
-
-test('the next change of the key waits until the increment can no longer be taken back', async (t) => {
-  const { scripted, client, replicas } = await open();
-  await adds(scripted, client, 2n);
-  const next = scripted.openClient();
-  await adds(scripted, next, 1n);
-  t.is(scripted.peer(0).puts.length, 1);
-  replicas[0]?.answer();
-  await scripted.advance(0);
-  t.is(scripted.peer(0).puts.length, 2);
 });
 
 test('a string that only other replicas know refuses the increment, and stays', async (t) => {
   const { scripted, base, epoch, client, replicas, settle } = await open();
   for (const replica of replicas) replica.held = written(base, true, plain('text'), epoch + 100);
   await adds(scripted, client, 2n);
-  settle();
+  await settle();
   t.is(client.last().failure?.code, 'NotApplicable');
   const nowMs = scripted.world.clock.nowMs();
   for (const held of [scripted.held('k'), ...replicas.map((replica) => replica.held)]) {
@@ -118,35 +109,12 @@ test('a sum that is too large only with what others have added is refused, and n
   const added = { tombstone: false, kind: COUNTER, expiryMs: 0, value: encodeCounter(counter) };
   for (const replica of replicas) replica.held = joinBytes(base, written(base, false, added, epoch + 100));
   await adds(scripted, client, 2n);
-  settle();
+  await settle();
   t.regex(String((client.last().failure as { reason?: string }).reason), /overflow/);
   t.is(shownIn(scripted.held('k'), scripted.world.clock.nowMs()), String(INT64_MAX - 1n));
   await adds(scripted, client, 1n);
-  settle();
+  await settle();
   t.is(client.last().previous, String(INT64_MAX));
-});
-
-test('a write that came after the increment and has seen it changes nothing about its answer', async (t) => {
-  const { scripted, client, replicas, settle } = await open();
-  await adds(scripted, client, 2n);
-  const [sent] = scripted.peer(0).puts;
-  const [replica] = replicas;
-  if (sent === undefined || replica === undefined) throw new Error('nothing was sent');
-  replica.held = written(sent.object, true, plain('later'), counterAt(scripted.world, 1_000));
-  replica.answer();
-  settle();
-  t.like(client.last(), { applied: true, previous: '7' });
-  t.is(shownIn(scripted.held('k'), scripted.world.clock.nowMs()), 'later');
-});
-
-test('if the increment can not be made anew it may have been written, and nobody runs it again', async (t) => {
-  const { scripted, base, epoch, client, replicas } = await open();
-  for (const replica of replicas) replica.held = written(base, true, plain('100'), epoch + 100);
-  await adds(scripted, client, 2n);
-  replicas[0]?.answer();
-  for (const peer of scripted.peers) peer.up = false;
-  for (const get of scripted.peers.flatMap(({ gets }) => gets)) get.reply(replicas[0]?.held);
-  t.like(client.last(), { applied: false, failure: { code: 'WriteQuorumNotMet', attempted: true } });
 });
 
 /** What other nodes have written that this one does not know. */
@@ -155,15 +123,15 @@ const elsewhere = fc.record({
   /** Before or after the epoch of the counter. */
   atMs: fc.constantFrom(-500, 500),
   kind: fc.constantFrom('text', 'number', 'added', 'deleted', 'expired'),
-  holders: fc.constantFrom<readonly number[]>([0], [1], [0, 1]),
+  holders: fc.constantFrom<readonly number[]>([0], [0, 1]),
   by: fc.bigInt({ min: -9n, max: 9n }),
 });
 
-test('answers and values are those of an increment that reads first, whatever the others hold', async (t) => {
+test('an increment has the same result whether this node or only the replica that it reads holds a write', async (t) => {
   await fc.assert(
     fc.asyncProperty(elsewhere, async ({ hasSeen, atMs, kind, holders, by }) => {
       const ends = [];
-      for (const readsFirst of [false, true]) {
+      for (const isHeldHere of [false, true]) {
         const { scripted, base, epoch, client, replicas, settle } = await open();
         const nowMs = scripted.world.clock.nowMs();
         const counter = increment(startingAt({ actor: first, counter: epoch }), other, { units: 20n, scale: 0 });
@@ -180,9 +148,9 @@ test('answers and values are those of an increment that reads first, whatever th
         for (const [place, replica] of replicas.entries()) {
           if (holders.includes(place)) replica.held = joinBytes(base, theirs);
         }
-        if (readsFirst) scripted.node.leads.isFresh = () => false;
+        if (isHeldHere) scripted.hold('k', theirs);
         await adds(scripted, client, by);
-        settle();
+        await settle();
         const { applied, previous, failure } = client.last();
         ends.push({ applied, previous, failure, shown: shownIn(scripted.held('k'), nowMs) });
       }

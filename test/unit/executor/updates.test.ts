@@ -1,4 +1,5 @@
 import test from 'ava';
+import { UpdateJob } from '../../../cluster/executor/jobs.js';
 import { PUT_LEADER_INELIGIBLE } from '../../../cluster/quorum/put-status.js';
 import { encodeReply } from '../../../cluster/routing/forwarded.js';
 import type { Change } from '../../../cluster/updates/change.js';
@@ -18,85 +19,25 @@ function setIf(condition: 'always' | 'absent' | 'present', value: string): Chang
 
 const DELETE: Change = { kind: 'delete', context: undefined };
 
-test('one change of a key is under way at a time, in the order of arrival; other keys are not held up', (t) => {
-  const queues = new KeyLines();
-  const begun: string[] = [];
-  const enter = (key: string, name: string): void => queues.enter(key, { begin: () => begun.push(name) });
-  enter('k', 'k1');
-  enter('k', 'k2');
-  enter('other', 'o1');
-  enter('k', 'k3');
-  t.deepEqual(begun, ['k1', 'o1']);
-  queues.leave('k');
-  t.deepEqual(begun, ['k1', 'o1', 'k2']);
-  queues.leave('other');
-  queues.leave('k');
-  t.deepEqual(begun, ['k1', 'o1', 'k2', 'k3']);
-  queues.leave('k');
-  enter('k', 'k4');
-  t.is(begun.at(-1), 'k4');
-});
-
-test('50,000 queued changes that end within the call take no stack, whoever ends first', (t) => {
-  const queues = new KeyLines();
-  let begun = 0;
-  queues.enter('k', { begin: () => undefined });
-  for (let i = 0; i < 50_000; i++) {
-    queues.enter('k', {
-      begin: () => {
-        begun++;
-        queues.leave('k');
-      },
-    });
-  }
-  t.is(begun, 0);
-  queues.leave('k');
-  t.is(begun, 50_000);
-});
-
-test('50,000 queued changes that end later are begun one after the other, without going over the queue each time', (t) => {
-  const queues = new KeyLines();
-  const begun: number[] = [];
-  for (let i = 0; i < 50_000; i++) queues.enter('k', { begin: () => begun.push(i) });
-  let oneAtATime = true;
-  for (let i = 1; i <= 50_000; i++) {
-    oneAtATime &&= begun.length === i;
-    queues.leave('k');
-  }
-  t.true(oneAtATime);
-  t.is(begun.length, 50_000);
-  t.true(begun.every((name, i) => name === i));
-});
-
-test('a change that enters from within another waits until that one makes way', (t) => {
-  const queues = new KeyLines();
-  const begun: string[] = [];
-  queues.enter('k', {
-    begin: () => {
-      begun.push('first');
-      queues.enter('k', { begin: () => begun.push('second') });
-      begun.push('first goes on');
-      queues.leave('k');
-    },
-  });
-  queues.enter('k', { begin: () => begun.push('late') });
-  t.deepEqual(begun, ['first', 'first goes on', 'second']);
-});
-
 test('a change is decided on what a quorum holds, and written on top of it', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.modify('k', setIf('absent', 'mine'));
+  await scripted.advance(0);
   scripted.peer(0).gets[0]?.reply(objectWith({ actor: actorNamed('a'), counter: 5, value: 'theirs' }));
+  await scripted.advance(0);
   t.like(client.last(), { failure: undefined, applied: false, previous: 'theirs', values: ['theirs'] });
 
   client.modify('other', setIf('present', 'mine'));
+  await scripted.advance(0);
   const theirs = { actor: actorNamed('b'), counter: counterAt(scripted.world, 1_000), value: 'theirs' };
   scripted.peer(0).gets[1]?.reply(objectWith(theirs));
+  await scripted.advance(0);
   const [sent] = scripted.peer(1).puts.filter(({ key }) => key === 'other');
   t.deepEqual(sent?.values(), ['mine']);
   t.is(decodeObject(sent?.object ?? Buffer.alloc(0)).clock.get(theirs.actor), theirs.counter);
   sent?.reply();
+  await scripted.advance(0);
   t.like(client.last(), { failure: undefined, applied: true, previous: 'theirs', values: ['mine'] });
 });
 
@@ -105,14 +46,18 @@ test('of two NX sets of one key one takes effect', async (t) => {
   const [first, second] = [scripted.openClient(), scripted.openClient()];
   first.modify('k', setIf('absent', 'first'));
   second.modify('k', setIf('absent', 'second'));
+  await scripted.advance(0);
   t.deepEqual(
     scripted.peers.map(({ gets }) => gets.length),
     [1, 0],
     'the second waits',
   );
   scripted.peer(0).gets[0]?.replySame();
+  await scripted.advance(0);
   for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
   for (const peer of scripted.peers) peer.puts[0]?.reply();
+  await scripted.advance(0);
   t.like(first.last(), { applied: true });
   t.like(second.last(), { applied: false, previous: 'first', failure: undefined });
   t.deepEqual(scripted.heldValues('k'), ['first']);
@@ -123,7 +68,9 @@ test('a change that can not read fails, and makes way for the next', async (t) =
   const client = scripted.openClient();
   client.modify('k', DELETE, 'one');
   scripted.openClient().modify('k', DELETE, 'two');
+  await scripted.advance(0);
   for (const peer of scripted.peers) peer.gets[0]?.fail('timeout');
+  await scripted.advance(0);
   t.like(client.last(), { applied: false, failure: { code: 'ReadQuorumNotMet', answered: 1, needed: 2 } });
   t.is(scripted.peer(0).gets.length, 2);
 });
@@ -133,8 +80,11 @@ test('a change that can not be written is not applied', async (t) => {
   const client = scripted.openClient();
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter: 5, value: 'x' }));
   client.modify('k', DELETE);
+  await scripted.advance(0);
   scripted.peer(0).gets[0]?.replySame();
+  await scripted.advance(0);
   for (const peer of scripted.peers) peer.puts[0]?.fail('timeout');
+  await scripted.advance(0);
   t.like(client.last(), { applied: false, failure: { code: 'WriteQuorumNotMet', attempted: true } });
 });
 
@@ -142,10 +92,13 @@ test('one replica that knows of another lead ends a change, which may still pers
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.modify('k', setIf('absent', 'mine'));
+  await scripted.advance(0);
   scripted.peer(0).gets[0]?.replySame();
+  await scripted.advance(0);
   const [put] = scripted.peer(1).puts;
   t.is(put?.durability, AS_LEAD);
   put?.reply(PUT_LEADER_INELIGIBLE);
+  await scripted.advance(0);
   t.like(client.last(), { applied: false, failure: { code: 'WriteQuorumNotMet', attempted: true } });
   // A plain put needs no lead.
   client.put('other', 'value');
@@ -156,7 +109,9 @@ test('a change that writes nothing takes no put', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.modify('k', DELETE);
+  await scripted.advance(0);
   scripted.peer(0).gets[0]?.replySame();
+  await scripted.advance(0);
   t.like(client.last(), { applied: false, failure: undefined, previous: undefined, object: undefined });
   t.deepEqual(
     scripted.peers.map(({ puts }) => puts.length),
@@ -176,8 +131,10 @@ test('a sibling that arrived while the quorum was asked is part of what is chang
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.modify('k', setIf('absent', 'mine'));
+  await scripted.advance(0);
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter: 5, value: 'arrived' }));
   scripted.peer(0).gets[0]?.replySame();
+  await scripted.advance(0);
   t.like(client.last(), { applied: false, previous: 'arrived' });
 });
 
@@ -221,9 +178,10 @@ test('a change that must read again and can not goes to the next lead, and makes
     scripted.peers.map(({ forwards }) => forwards.length),
     [1, 0],
   );
-  t.true(scripted.node.keyLines.isFree(addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'k').name));
+  t.true(scripted.core.routing.table.isFree(addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'k').name));
   const done = { failure: undefined, applied: true, previous: undefined, object: undefined };
   scripted.peer(0).forwards[0]?.reply(encodeReply(done));
+  await scripted.advance(0);
   t.like(client.last(), { applied: true, failure: undefined });
 });
 
@@ -239,38 +197,44 @@ test('20,000 changes of one key by one client take effect in order', async (t) =
   t.deepEqual(valuesOf(scripted.node.replica.peek(addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'k'))), ['v19999']);
 });
 
+/** Submits a change that an earlier leader may have applied, and adds to `replies` whether it counts as applied. */
+function runAgain(scripted: ScriptedNode, change: Change, ranSince: number | undefined, replies: boolean[]): void {
+  const address = addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'k');
+  const job = new UpdateJob(address, change, undefined, (_state, _failure, applied) => replies.push(applied));
+  job.ranSince = ranSince;
+  scripted.core.routing.executor.submit(job, address);
+}
+
 test('a change whose first run has left its value at another node is applied, and W replicas get it', async (t) => {
   const scripted = await ScriptedNode.open();
   const replies: boolean[] = [];
-  const partition = partitionOfSlot(SLOT_OF_OWN);
-  const run = (ranSince: number | undefined): void =>
-    scripted.node.turns.run(
-      addressAt(partition, 0, 'k'),
-      new AskedChange(setIf('absent', 'mine'), ranSince, (_failure, applied) => replies.push(applied)),
-    );
+  const run = (ranSince: number | undefined): void => runAgain(scripted, setIf('absent', 'mine'), ranSince, replies);
   const counter = counterAt(scripted.world);
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter, value: 'mine' }));
   run(undefined);
+  await scripted.advance(0);
   for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
   t.deepEqual(replies, [false]);
   run(counter - 1);
+  await scripted.advance(0);
   for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
   t.deepEqual(replies, [false]);
   scripted.peer(0).puts[0]?.reply();
+  await scripted.advance(0);
   t.deepEqual(replies, [false, true]);
 });
 
 test('a change that ran before does not count as its own what was there when it was asked for', async (t) => {
   const scripted = await ScriptedNode.open();
   const replies: boolean[] = [];
-  const partition = partitionOfSlot(SLOT_OF_OWN);
   const counter = counterAt(scripted.world);
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter, tombstone: true }));
-  scripted.node.turns.run(
-    addressAt(partition, 0, 'k'),
-    new AskedChange(DELETE, counter, (_failure, applied) => replies.push(applied)),
-  );
+  runAgain(scripted, DELETE, counter, replies);
+  await scripted.advance(0);
   for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
   t.deepEqual(replies, [false]);
 });
 
@@ -298,11 +262,16 @@ test('a lead that has missed nothing takes an increment where too few others can
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.modify('k', incr);
+  await scripted.advance(0);
   for (const peer of [0, 1]) scripted.peer(peer).gets[0]?.fail('timeout');
+  await scripted.advance(0);
   scripted.peer(0).puts[0]?.reply();
+  await scripted.advance(0);
   t.like(client.last(), { failure: undefined, applied: true, previous: '2' });
   client.modify('k', setIf('present', 'x'));
+  await scripted.advance(0);
   for (const peer of [0, 1]) scripted.peer(peer).gets[1]?.fail('timeout');
+  await scripted.advance(0);
   t.is(client.last().failure?.code, 'ReadQuorumNotMet');
 });
 
@@ -311,16 +280,22 @@ test('changes that wait while others are read have their turn together, after on
   const append = appendChange(Buffer.from('+'), 100);
   const clients = [0, 1, 2, 3].map(() => scripted.openClient());
   for (const client of clients) client.modify('k', append);
+  await scripted.advance(0);
   t.is(scripted.peer(0).gets.length, 1);
   scripted.peer(0).gets[0]?.reply(undefined);
+  await scripted.advance(0);
   t.is(scripted.peer(0).gets.length, 2, 'the first read began before the others came');
   const late = scripted.openClient();
   late.modify('k', append);
+  await scripted.advance(0);
   const theirs = { actor: actorNamed('b'), counter: counterAt(scripted.world, 1_000), value: 'theirs' };
   scripted.peer(0).gets[1]?.reply(objectWith(theirs));
+  await scripted.advance(0);
   t.is(scripted.peer(0).gets.length, 3, 'one came while that read was under way');
   scripted.peer(0).gets[2]?.replySame();
+  await scripted.advance(0);
   for (const put of scripted.peer(0).puts) put.reply();
+  await scripted.advance(0);
   t.deepEqual(
     [...clients, late].map((client) => client.last().values),
     [['+'], ['theirs+'], ['theirs++'], ['theirs+++'], ['theirs++++']],
@@ -331,10 +306,12 @@ test('increments of one key that wait are one write, and each is told its own su
   const scripted = await ScriptedNode.open();
   const clients = [0, 1, 2, 3].map(() => scripted.openClient());
   for (const client of clients) client.modify('k', incr);
+  await scripted.advance(0);
   scripted.peer(0).gets[0]?.reply(undefined);
   await scripted.advance(0);
   t.is(scripted.peer(0).puts.length, 2);
   for (const put of scripted.peer(0).puts) put.reply();
+  await scripted.advance(0);
   t.deepEqual(
     clients.map((client) => client.last().previous),
     ['2', '4', '6', '8'],

@@ -87,7 +87,7 @@ test('a put that a retiring holder runs ends with W primaries and its own copy, 
   const written = { tombstone: false, expiryMs: 0, value: Buffer.from('v') };
   let ended = false;
   coordinate(
-    scripted.node,
+    scripted.core.routing,
     { kind: 'put', address: addressAt(partitionOfSlot(SLOT_OF_OTHERS), 0, 'k'), context: undefined, written, asked: 0 },
     ({ failure }) => {
       t.is(failure, undefined);

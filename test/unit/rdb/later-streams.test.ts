@@ -1,5 +1,7 @@
 /** A stream that Redis 8.8.0 has dumped, with what its producers have named and what its consumers have given back. */
+
 import test from 'ava';
+import { ElementLog } from '../../../cluster/collections/element-log.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import { Stream } from '../../../server/collections/stream.js';
 import { idText } from '../../../server/collections/stream-id.js';
@@ -16,7 +18,7 @@ function streamOf(payload: Buffer): Stream {
   const elements = value.words.flatMap((word, at) =>
     at % 2 === 0 ? [{ name: word.toString('latin1'), value: value.words[at + 1] as Buffer, dot, expiryMs: 0 }] : [],
   );
-  return new Stream(elements, new Writing(() => dot));
+  return new Stream(elements, new ElementLog({ nextDot: () => dot }));
 }
 
 test('what nobody has, and who was never active, is read as it was', (t) => {

@@ -2,6 +2,7 @@ import test from 'ava';
 import type { LongRead } from '../../../cluster/executor/keys.js';
 import { commandsOf, encodeAnswers } from '../../../cluster/routing/command-list.js';
 import { decodeRequest, encodeReply } from '../../../cluster/routing/forwarded.js';
+import { COMMANDS_A_REQUEST_MAX, REQUESTS_IN_FLIGHT_MAX } from '../../../cluster/routing/limits.js';
 import { addressAt } from '../address-at.js';
 import { PARTITIONS } from '../replica/opened-replica.js';
 import { partitionOfSlot, ScriptedNode, SLOT_OF_PEER } from '../scripted-node.js';
@@ -52,7 +53,7 @@ test('what is asked of one key in one turn is one errand, in its order, and all 
 
 test('while enough are under way, what comes waits, and then goes together', async (t) => {
   const { ask, errands, answer, endTurn } = await open();
-  const first = Array.from({ length: BATCHES_UNDER_WAY_MAX }, (_, at) => `first${at}`);
+  const first = Array.from({ length: REQUESTS_IN_FLIGHT_MAX }, (_, at) => `first${at}`);
   for (const word of [...first, '1', '2', '3']) {
     ask('k', [word]);
     await endTurn();
@@ -65,7 +66,7 @@ test('while enough are under way, what comes waits, and then goes together', asy
 
 test('more than have their turn together go one errand after the other', async (t) => {
   const { ask, errands, endTurn } = await open();
-  const most = Array.from({ length: COMMANDS_A_TURN_MAX }, () => 'x');
+  const most = Array.from({ length: COMMANDS_A_REQUEST_MAX }, () => 'x');
   ask('k', [...most, 'last']);
   await endTurn();
   t.deepEqual(errands(), [`k: ${most.join(' ')}`, 'k: last']);

@@ -1,7 +1,6 @@
 import test from 'ava';
 import { decodeRequest, encodeReply, type ForwardedRequest } from '../../../cluster/routing/forwarded.js';
-import { HOPELESS_MS, RUNS_MAX } from '../../../cluster/routing/limits.js';
-import { Session } from '../../../cluster/routing/session.js';
+import { HOPELESS_MS, LEADER_CHECK_MS, RUNS_MAX } from '../../../cluster/routing/limits.js';
 import type { Change } from '../../../cluster/updates/change.js';
 import { encodeCounter } from '../../../cluster/version/counter.js';
 import { clockEntries } from '../../../cluster/version/encoded.js';
@@ -272,11 +271,11 @@ test('a change that the first primary declines is asked of it again, and coordin
   client.get('k', 'held back');
   await scripted.advance(0);
   scripted.peer(0).forwards[0]?.fail('refused');
-  await scripted.advance(LEAD_LOOK_MS);
+  await scripted.advance(LEADER_CHECK_MS);
   t.is(scripted.peer(0).forwards.length, 2);
   scripted.peer(0).forwards[1]?.fail('refused');
   scripted.peer(0).up = false;
-  await scripted.advance(LEAD_LOOK_MS);
+  await scripted.advance(LEADER_CHECK_MS);
   t.deepEqual(client.ended(), []);
   for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
   t.like(client.outcomes[0], { name: 'modify k', failure: undefined, applied: false });
@@ -375,7 +374,7 @@ test('a put of a counter is forwarded with its kind', async (t) => {
   const value = encodeCounter({ epoch: undefined, scale: 0, base: 0n, totals, expirySetAt: 0 });
   const written = { tombstone: false, kind: COUNTER, expiryMs: 0, value };
   const address = addressAt(partitionOfSlot(SLOT_OF_OTHERS), 0, 'k');
-  new Session(scripted.node).put(address, undefined, written, undefined, () => undefined);
+  scripted.core.openSession().put(address, undefined, written, undefined, () => undefined);
   const [sent] = scripted.peer(2).forwards;
   t.like(decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS), { written });
 });

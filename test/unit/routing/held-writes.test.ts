@@ -74,7 +74,12 @@ test('others hold a large collection once they have the same elements as its lea
   const slot = slotOf(Buffer.from(KEY ?? ''));
   const { session } = scripted.openClient(slot);
   const address = addressAt(partitionOfSlot(slot), 0, KEY ?? '');
-  const head = { tombstone: false, expiryMs: 0, kind: LARGE, value: encodeHead({ type: 'hash', hidden: new Map() }) };
+  const head = {
+    tombstone: false,
+    expiryMs: 0,
+    kind: LARGE,
+    value: encodeHead({ type: 'hash', hidden: new Map(), grownFrom: new Map() }),
+  };
   session.put(address, undefined, head, undefined, () => undefined);
   const dot = { actor: '0a'.repeat(8) as ActorId, counter: node.hybridClock.next() };
   const field = { dot, tombstone: false, expiryMs: 0, value: Buffer.from('v') };

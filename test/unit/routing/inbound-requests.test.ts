@@ -8,11 +8,10 @@ import {
   encodeRequest,
   type ForwardedRequest,
 } from '../../../cluster/routing/forwarded.js';
-import { InboundRequests } from '../../../cluster/routing/inbound-requests.js';
 import { answerKeyCount } from '../../../cluster/routing/key-count.js';
 import { bitfieldChange } from '../../../cluster/updates/bitfield.js';
 import { appendChange, setBitChange, setRangeChange } from '../../../cluster/updates/string-operations.js';
-import { clockEntries, highestCounter, versionFingerprint } from '../../../cluster/version/encoded.js';
+import { highestCounter, versionFingerprint } from '../../../cluster/version/encoded.js';
 import { COUNTER_MAX } from '../../../cluster/version/hybrid-clock.js';
 import { readU64 } from '../../../cluster/version/words.js';
 import { FieldWriter } from '../../../cluster/wire/byte-fields.js';
@@ -81,7 +80,7 @@ async function open(options: ScriptedOptions = {}) {
   const scripted = await ScriptedNode.open(options);
   const queries = new Queries();
   queries.on(QUERY_KIND.countKeys, answerKeyCount(scripted.node.replica));
-  return { scripted, requests: new InboundRequests(scripted.node, queries), replies: new Replies() };
+  return { scripted, requests: scripted.core.serve(queries), replies: new Replies() };
 }
 
 /** Hands on bytes that are overwritten after the call, as a receive buffer is. */
@@ -324,31 +323,11 @@ test('what is forwarded is coordinated here, and answered when that ends', async
     requests.forward(replies, 3, body),
   );
   for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
   scripted.peer(0).puts[1]?.reply();
+  await scripted.advance(0);
   t.like(replyOf(replies, 2), { id: 3, failure: undefined, applied: true, previous: Buffer.from('forwarded') });
   t.is(scripted.node.counters.forwarded_here, 3);
-});
-
-test('what a primary has seen of a key counts as a read of a change that it asks for, and it writes the result to the others', async (t) => {
-  const change = { kind: 'set', condition: 'present', keepExpiry: false, expiryMs: 0, answersPrevious: false } as const;
-  const modification = { kind: 'modify', asked: 0, again: false, context: undefined } as const;
-  const set = { ...change, context: undefined, value: Buffer.from('changed') } as const;
-  for (const [seen, isRead] of [
-    [OLD, true],
-    [null, true],
-    [objectWith({ actor: actorNamed('b'), counter: 1, value: 'elsewhere' }), false],
-  ] as const) {
-    const { scripted, requests } = await open();
-    scripted.hold('k', OLD);
-    const replies = new Replies(scripted.peer(0).id);
-    const request = { ...KEYED, ...modification, change: set, seen: clockEntries(seen) } as const;
-    transient(stamped(request), (body) => requests.forward(replies, 1, body));
-    t.is(scripted.peers.flatMap(({ gets }) => gets).length === 0, isRead);
-    for (const peer of scripted.peers) for (const get of peer.gets) get.replySame();
-    t.like(replyOf(replies, 0), { failure: undefined, applied: true, previous: Buffer.from('old') });
-    t.deepEqual(valuesOf(replyOf(replies, 0).object), ['changed']);
-    for (const peer of scripted.peers) t.is(peer.puts.length, 0);
-  }
 });
 
 test('a write that is forwarded is given a counter above the one at which it was asked for, unless that is impossible', async (t) => {
@@ -360,6 +339,7 @@ test('a write that is forwarded is given a counter above the one at which it was
       const asked = isPossible ? counterAt(scripted.world, 365 * 86_400_000) : COUNTER_MAX + 1;
       transient(stamped({ ...request, asked }), (body) => requests.forward(replies, 1, body));
       for (const peer of scripted.peers) for (const get of peer.gets) get.replySame();
+      await scripted.advance(0);
       const held = scripted.held('k');
       t.true(held !== null && held !== undefined, request.kind);
       t.is(held && highestCounter(held) > asked, isPossible, request.kind);
@@ -472,17 +452,13 @@ test('what would be too long for the frames to the replicas is not coordinated, 
   t.true(scripted.world.log.lines.length <= QUIET_LINES_MAX);
 });
 
-/** A frame that adds 2 to each key, of which the asking node has seen an object, or nothing. */
-function increments(...keys: readonly (readonly [key: string, seen: Buffer | null])[]): Buffer {
+/** A frame that adds 2 to each key. */
+function increments(...keys: readonly string[]): Buffer {
   const writer = new FieldWriter().raw(encodeStamp({ process: 7, sentUs: 0, withinMs: FORWARD_WITHIN_MS }));
-  for (const [key, seen] of keys) {
+  for (const key of keys) {
     const change = { kind: 'increment', by: { units: 2n, scale: 0 }, isFloat: false } as const;
     const address = addressAt(PARTITION, 0, key);
-    appendRequest(
-      writer,
-      { kind: 'modify', address, change, asked: 1, again: false, seen: clockEntries(seen) },
-      PARTITIONS,
-    );
+    appendRequest(writer, { kind: 'modify', address, change, asked: 1, again: false }, PARTITIONS);
   }
   return writer.finish();
 }
@@ -491,32 +467,32 @@ function sumsIn({ forwards }: Replies): string[] {
   return forwards.map(([id, body]) => `${id}: ${decodeReply(body).previous}`);
 }
 
-test('of a frame the lead answers at once what is free and was read by asking, and the rest in its turn', async (t) => {
+test('the requests of a frame are answered separately, and none waits for the lock of another key', async (t) => {
   const { scripted, requests } = await open();
   const replies = new Replies(scripted.peer(0).id);
   const { name } = addressAt(PARTITION, 0, 'busy');
-  scripted.node.keyLines.hold(name);
-  const frame = increments(['a', null], ['busy', null], ['missed', NEW], ['a', null]);
-  transient(frame, (body) => requests.forwardTogether(replies, 1, 4, body));
-  t.deepEqual(sumsIn(replies), ['1: 2', '4: 4']);
-  t.deepEqual(
-    scripted.peers.flatMap(({ order }) => order),
-    ['get'],
-  );
-  t.is(scripted.held('missed'), null);
-  scripted.node.keyLines.leave(name);
-  t.deepEqual(sumsIn(replies), ['1: 2', '4: 4', '2: 2']);
-});
-
-test('what a node that is no primary says it has seen is no read', async (t) => {
-  const { scripted, requests, replies } = await open();
-  requests.forwardTogether(replies, 1, 1, increments(['a', null]));
-  t.deepEqual(sumsIn(replies), []);
-  t.is(scripted.held('a'), null);
+  const { table } = scripted.core.routing;
+  const answerAll = async (): Promise<void> => {
+    for (let round = 0; round < 4; round++) {
+      for (const peer of scripted.peers) {
+        peer.replySameToReads();
+        for (const put of peer.puts) if (!put.isAnswered) put.reply();
+      }
+      await scripted.advance(0);
+    }
+  };
+  t.true(table.tryLock(name));
+  transient(increments('a', 'busy', 'b', 'a'), (body) => requests.forwardTogether(replies, 1, 4, body));
+  await answerAll();
+  t.deepEqual(sumsIn(replies).sort(), ['1: 2', '3: 2', '4: 4']);
+  t.is(scripted.held('busy'), null);
+  table.unlock(name);
+  await answerAll();
+  t.deepEqual(sumsIn(replies).slice(3), ['2: 2']);
 });
 
 test('nothing of a frame that is cut off is done, and each of its operations is declined', async (t) => {
-  const frame = increments(['a', null], ['b', null]);
+  const frame = increments('a', 'b');
   const { scripted, requests } = await open();
   for (let length = 0; length < frame.length; length++) {
     const replies = new Replies(scripted.peer(0).id);

@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { Slot } from '../../../cluster/ring/slots.js';
 import { decodeRequest, encodeReply } from '../../../cluster/routing/forwarded.js';
-import { FRAME_BYTES_FULL } from '../../../cluster/routing/limits.js';
+import { FRAME_BYTES_FULL, FRAME_REQUESTS_MAX } from '../../../cluster/routing/limits.js';
 import type { Change } from '../../../cluster/updates/change.js';
 import { appendChange } from '../../../cluster/updates/string-operations.js';
 import { encodeObject, type ObjectBytes } from '../../../cluster/version/codec.js';
@@ -182,8 +182,8 @@ test('what a frame has no room for is in the next, and a long change travels alo
   const lead = scripted.peer(0);
   client.modify('long', appendChange(Buffer.alloc(FRAME_BYTES_FULL), 2 * FRAME_BYTES_FULL));
   t.is(lead.order.length, 1);
-  for (let at = 0; at <= FRAME_ERRANDS_MAX; at++) client.modify(`key ${at}`, ONE);
+  for (let at = 0; at <= FRAME_REQUESTS_MAX; at++) client.modify(`key ${at}`, ONE);
   await scripted.advance(0);
   t.is(lead.order.length, 3);
-  t.is(lead.forwards.length, FRAME_ERRANDS_MAX + 2);
+  t.is(lead.forwards.length, FRAME_REQUESTS_MAX + 2);
 });

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { decodeRequest, encodeReply } from '../../../cluster/routing/forwarded.js';
-import { ROUNDS_MAX } from '../../../cluster/routing/limits.js';
+import { LEADER_CHECK_MS, LEADER_WAIT_MS_MAX, ROUNDS_MAX } from '../../../cluster/routing/limits.js';
 import type { Change } from '../../../cluster/updates/change.js';
 import type { SentBody } from '../fake-peer.js';
 import { PARTITIONS } from '../replica/opened-replica.js';
@@ -94,22 +94,22 @@ test('a change that comes back late goes to its lead again, and to no other whil
   await scripted.advance(WITHIN_MS);
   scripted.peer(FIRST).forwards[0]?.fail('refused');
   t.deepEqual(forwarded(scripted), [1, 0, 0]);
-  await scripted.advance(LEAD_LOOK_MS);
+  await scripted.advance(LEADER_CHECK_MS);
   t.deepEqual(forwarded(scripted), [2, 0, 0]);
   await scripted.advance(WITHIN_MS);
   scripted.peer(FIRST).forwards[1]?.reply(encodeReply({ ...NOTHING, failure }));
-  await scripted.advance(LEAD_LOOK_MS);
+  await scripted.advance(LEADER_CHECK_MS);
   t.deepEqual(forwarded(scripted), [3, 0, 0]);
   scripted.peer(FIRST).forwards[2]?.fail('refused');
   scripted.peer(FIRST).up = false;
-  await scripted.advance(LEAD_LOOK_MS);
+  await scripted.advance(LEADER_CHECK_MS);
   t.deepEqual(forwarded(scripted), [3, 1, 0]);
 });
 
 test('a change that is late each time is given up, and nothing was written', async (t) => {
   const { scripted, client } = await open();
   client.modify('k', DELETE);
-  const rounds = Math.ceil(LEAD_MS_MAX / WITHIN_MS) + 1;
+  const rounds = Math.ceil(LEADER_WAIT_MS_MAX / WITHIN_MS) + 1;
   for (let round = 0; round < rounds; round++) {
     t.deepEqual(client.ended(), []);
     await scripted.advance(WITHIN_MS);

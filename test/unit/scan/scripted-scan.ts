@@ -1,5 +1,7 @@
 /** A walk of a scripted node: its own replica answers as it does, peers answer as the test says. */
+
 import { type KeyspaceRow, Keyspaces } from '../../../cluster/keyspaces/keyspaces.js';
+import type { QuorumDependencies } from '../../../cluster/quorum/dependencies.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { KeyspaceWalk } from '../../../cluster/scan/keyspace-walk.js';
 import type { ScanPage } from '../../../cluster/scan/page.js';
@@ -17,7 +19,7 @@ const WALK_MS = 60_000;
 export const FIRST_PARTITION = 0 as Partition;
 
 export class ScriptedScan {
-  readonly node: Coordination;
+  readonly node: QuorumDependencies;
   readonly answers: ScanAnswers;
   readonly walk: KeyspaceWalk;
 
@@ -28,7 +30,7 @@ export class ScriptedScan {
     this.node = { ...scripted.node, keyspaces };
     const { world, replica } = this.node;
     this.answers = new ScanAnswers(world, replica, keyspaces, PARTITIONS, new KeyWindows(world, replica, hashOf));
-    this.walk = new KeyspaceWalk(this.node, this.answers);
+    this.walk = new KeyspaceWalk(this.node, this.answers, scripted.core.openSession());
   }
 
   /** `rows`: further keyspaces beside the default one of `options`. */

@@ -2,6 +2,7 @@
 
 import test from 'ava';
 import { decodeRequest, encodeReply } from '../../../cluster/routing/forwarded.js';
+import { LEADER_CHECK_MS } from '../../../cluster/routing/limits.js';
 import { appendChange, GETDEL_CHANGE } from '../../../cluster/updates/string-operations.js';
 import { PARTITIONS } from '../replica/opened-replica.js';
 import {
@@ -75,7 +76,7 @@ for (const [name, change] of Object.entries({ APPEND, GETDEL: GETDEL_CHANGE })) 
     await scripted.advance(0);
     scripted.peer(0).forwards[0]?.fail('refused');
     scripted.peer(0).up = false;
-    await scripted.advance(LEAD_LOOK_MS);
+    await scripted.advance(LEADER_CHECK_MS);
     replyToGets(scripted);
     for (const peer of scripted.peers) for (const sent of peer.puts) sent.reply();
     t.like(client.last(), { failure: undefined, applied: true, previous: name === 'APPEND' ? '5' : 'held' });

@@ -1,6 +1,8 @@
+import { LockTable } from '../../../../cluster/executor/lock-table.js';
 import type { Placement } from '../../../../cluster/placement/placement.js';
 import { Routes } from '../../../../cluster/placement/routes.js';
 import type { Target } from '../../../../cluster/placement/target.js';
+import type { LeaderWaiter } from '../../../../cluster/quorum/eligibility/knows-leads.js';
 import { type KnownMembers, Leads } from '../../../../cluster/quorum/eligibility/leads.js';
 import {
   encodeNote,
@@ -38,7 +40,7 @@ export class LeadingNode {
   readonly peers: readonly FakePeer[];
   readonly others: FakePeers;
   readonly membership: ChangingMembership;
-  readonly queues: KeyLines = new KeyLines(() => this.leads);
+  readonly locks = new LockTable(this.world);
   readonly writes = new WritesInFlight({ isBehind: false, memoryBytesMax: 1_000_000 }, 1_000);
   readonly leads: Leads;
   readonly #routes: Routes;
@@ -68,9 +70,9 @@ export class LeadingNode {
         owedTo: () => 0,
       },
       () => ({
-        forwarding: { withinMs: 50 },
-        takenKeys: { letGoAll: () => undefined, whenWritten: () => undefined },
-        keyLines: this.queues,
+        revoke: (isMeant) => this.locks.revoke(isMeant),
+        whenUnlocked: (isMeant, done) => this.locks.whenUnlocked(isMeant, done),
+        whenCommitted: () => undefined,
         writes: this.writes,
       }),
     );
@@ -106,15 +108,15 @@ export class LeadingNode {
   change(slot: Slot): { readonly became: string[]; readonly name: string } {
     const address = this.keyIn(slot);
     const became: string[] = [];
-    const change: QueuedChange = {
+    const waiter: LeaderWaiter = {
       address,
       begin: () => became.push('begun'),
       goesElsewhere: () => {
-        this.queues.leave(address.name);
+        this.locks.unlock(address.name);
         became.push('went elsewhere');
       },
     };
-    this.queues.enter(address.name, change);
+    this.locks.lock(address.name, () => this.leads.begin(waiter));
     return { became, name: address.name };
   }
 

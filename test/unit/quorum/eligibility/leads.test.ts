@@ -156,7 +156,7 @@ test('what is under way of the keys of another lead ends before that one is answ
   const { answers } = node.tell(first, { node: first.id, in: 1 });
   await node.world.timers.advance(1);
   t.deepEqual(answers, []);
-  node.queues.leave(led.name);
+  node.locks.unlock(led.name);
   await node.world.timers.advance(1);
   t.deepEqual(answers, [], 'what it has written is not at the others yet');
   node.writes.isAnswered(write);
