@@ -13,6 +13,7 @@ import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { beforeWriting } from '../quorum/outcome.js';
 import type { Policy, RowPut, RowsToWrite } from '../quorum/row-put.js';
 import { madeRow } from '../quorum/row-put.js';
+import type { FinalRow } from '../quorum/write-all.js';
 import { LOT_COLLECTION_MIN } from '../replica/limits.js';
 import { Address, elementName } from '../ring/address.js';
 import { actorBytes } from '../version/actor.js';
@@ -64,6 +65,8 @@ export interface Growing {
 
 export interface Grown {
   readonly head: LargeHead;
+  /** Rows to commit with the header. They may delete what only the running batch has removed. */
+  readonly deletions: readonly FinalRow[];
   /** The names of the rows, if they are few. */
   readonly rowNames: readonly string[] | undefined;
 }
@@ -100,8 +103,8 @@ export class Growth {
     const keptNames = new Set(kept.map(({ name }) => name));
     // An interrupted growth may have left rows of elements that were removed since. The header cannot hide those.
     const hasLeftovers = kept.some(({ dot: { actor } }) => (stored.get(actor) ?? 0) > (hidden.get(actor) ?? 0));
-    const failure = hasLeftovers ? await this.#deleteRemoved(address, superseded, keptNames) : undefined;
-    if (failure !== undefined) return failure;
+    const deletions = hasLeftovers ? await this.#deletions(address, superseded, keptNames) : [];
+    if ('code' in deletions) return deletions;
 
     const added = addedElements(growing, committed.size === 0 ? undefined : keptNames);
     // Lists and streams are in that order already.
@@ -115,17 +118,18 @@ export class Growth {
       if (rowNames === undefined || rowNames.length + rows.length > GROWN_ELEMENTS_MAX) rowNames = undefined;
       else for (const row of rows) rowNames.push(elementName(row.address));
     });
-    return unwritten ?? { head: { type, hidden, grownFrom: clock }, rowNames };
+    return unwritten ?? { head: { type, hidden, grownFrom: clock }, deletions, rowNames };
   }
 
   /** Joins a one-row sibling with the stored rows. Resolves to the header that replaces both siblings. */
   async absorb(address: Address, head: LargeHead, sibling: Collection): Promise<LargeHead | Failure> {
     const { clock, elements } = sibling;
-    const failure =
-      (await this.#deleteRemoved(address, clock, new Set(elements.map(({ name }) => name)))) ??
-      (await this.#putAll(
-        Array.from(inParts(unseenElements(head, sibling), ROWS_AT_ONCE), (some) => convertedRows(address, some, clock)),
-      ));
+    const deletions = await this.#deletions(address, clock, new Set(elements.map(({ name }) => name)));
+    if ('code' in deletions) return deletions;
+    const rows = deletions.map((row) => madeRow(row.address, row.object));
+    const failure = await this.#putAll(
+      inParts([...rows, ...convertedRows(address, unseenElements(head, sibling), clock)], ROWS_AT_ONCE),
+    );
     return failure ?? { ...head, grownFrom: joinClocks(head.grownFrom, clock) };
   }
 
@@ -147,14 +151,10 @@ export class Growth {
     return failure ?? old.filter(keepsDot);
   }
 
-  /** Deletes the rows that `clock` has seen, except those with the `kept` names. */
-  async #deleteRemoved(
-    address: Address,
-    clock: VersionVector,
-    kept: ReadonlySet<string>,
-  ): Promise<Failure | undefined> {
+  /** The deletions of the rows that `clock` has seen, except those with the `kept` names. */
+  async #deletions(address: Address, clock: VersionVector, kept: ReadonlySet<string>): Promise<FinalRow[] | Failure> {
     const mint = sweepCounters(this.#quorum.hybridClock);
-    const deletions: RowPut[] = [];
+    const deletions: FinalRow[] = [];
     for (let from: string | undefined = ''; from !== undefined; this.#keepAlive()) {
       const rows: Awaited<ReturnType<RowSource['read']>> = await this.#source.read({
         from,
@@ -164,11 +164,11 @@ export class Growth {
       if ('code' in rows) return beforeWriting(rows);
       for (const { name, object } of rows) {
         const left = kept.has(name) ? undefined : without((dot) => hasSeen(clock, dot), object, mint);
-        if (left !== undefined) deletions.push(madeRow(address.element(name), left));
+        if (left !== undefined) deletions.push({ address: address.element(name), object: left });
       }
       from = rows.length < OPENED_AT_ONCE ? undefined : `${rows[rows.length - 1].name}\0`;
     }
-    return this.#putAll(inParts(deletions, ROWS_AT_ONCE));
+    return deletions;
   }
 
   /**

@@ -10,6 +10,7 @@ import { ManyRows } from '../collections/many-rows.js';
 import { OneRow, OneRowCache } from '../collections/one-row.js';
 import { Databases } from '../databases/databases.js';
 import type { Failure } from '../failure.js';
+import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
 import type { Target } from '../placement/target.js';
 import { HELD_MS } from '../quorum/eligibility/limits.js';
 import { isPrimary, leaderOf, noQuorum, placementOf } from '../quorum/key-placement.js';
@@ -72,10 +73,11 @@ export class Batch {
   strict: StrictTransaction | undefined;
   /** Every leader that was asked for locks, unless `remote` is undefined. */
   readonly leaders = new Map<NodeId, Target>();
-  /** Whether it is the batch of the running tick, which only takes keys whose commit needs no wait. */
+  /** Whether it is the batch of the running tick. */
   readonly #isOfTick: boolean;
   readonly #undo: Undo[] = [];
   #assumptions: Assumptions | undefined;
+  #durability: KeyspaceRow['durability'] | undefined;
   readonly #startedUs: number;
   /** When the leaders were last asked whether the locks hold, and when all had last confirmed it. */
   #renewedUs: number;
@@ -85,19 +87,48 @@ export class Batch {
     this.around = around;
     this.#isOfTick = isOfTick;
     this.locks = new LockSet(around);
+    if (isOfTick) around.table.tick = { keys: this.slots, adopt: (address) => this.locks.adopt(address) };
     this.#startedUs = this.#renewedUs = this.#confirmedUs = around.quorum.world.clock.monotonicUs();
+  }
+
+  /** Whether it is the batch of the running tick, and its locks are not in the table yet. */
+  get isInTick(): boolean {
+    return this.around.table.tick?.keys === this.slots;
+  }
+
+  /** To be called before the batch of a tick waits for anything. */
+  outlastTick(): void {
+    if (this.isInTick) this.around.table.listTick();
+  }
+
+  /** Releases the local locks of a batch that has written nothing that this replica lacks. */
+  unlock(): void {
+    if (this.isInTick) this.around.table.tick = undefined;
+    this.locks.unlock();
   }
 
   /** Locks a key without waiting, if this node is its only replica and has it in memory. */
   lockNow(address: Address): Slot | undefined {
+    const { reader, table } = this.around;
+    const leader = this.#soleReplica(address);
+    const key = leader && reader.readNow(address);
+    if (leader === undefined || key === undefined) return undefined;
+    if (!(this.isInTick ? table.isUnlisted(address.name) : table.tryLock(address.name))) return undefined;
+    if (!this.isInTick) this.locks.adopt(address);
+    return this.#addSlot(key, leader, true);
+  }
+
+  /** This node, if it is the key's only replica and leader, and the batch has room for the key. */
+  #soleReplica(address: Address): Target | undefined {
     const { quorum, strict } = this.around;
-    const keyspace = quorum.keyspaces.ofRow(address);
-    const placement = quorum.routes.placement(address.partition, keyspace.n);
+    const { durability, n } = quorum.keyspaces.ofRow(address);
+    const placement = quorum.routes.placement(address.partition, n);
     if (!placement.isPrimary || placement.written > 1 || this.slots.size >= TRANSACTION_KEYS_MAX) return undefined;
-    if (this.strict !== undefined || (strict.isOn && strict.covers(address))) return undefined;
-    if ((this.#isOfTick && keyspace.durability !== 'buffer') || !quorum.leads.leads(placement)) return undefined;
-    const key = this.locks.lockNow(address, placement);
-    return key && this.#addSlot(key, placement.targets[0], true);
+    if (this.locks.isEnded || this.strict !== undefined || (strict.isOn && strict.covers(address))) return undefined;
+    // Unrelated jobs share the batch of a tick, and none should wait for another's stronger durability.
+    this.#durability ??= durability;
+    if (this.#isOfTick && durability !== this.#durability) return undefined;
+    return quorum.leads.leads(placement) ? placement.targets[0] : undefined;
   }
 
   /**
@@ -266,7 +297,7 @@ export class Batch {
     if (!discards) this.rollback(0);
     else for (const slot of this.slots.values()) slot.oneRow = undefined;
     this.checkIn(() => !discards);
-    if (this.remote === undefined) this.locks.unlock();
+    if (this.remote === undefined) this.unlock();
     else this.remote.abort([...this.leaders.values()]);
   }
 

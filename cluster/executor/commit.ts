@@ -24,8 +24,10 @@ import { inParts } from '../in-parts.js';
 import { sleep } from '../ports/timers.js';
 import { placementOf, unreachableQuorum } from '../quorum/key-placement.js';
 import { beforeWriting, SharedOutcome } from '../quorum/outcome.js';
+import { durabilityAlone, storeAlone } from '../quorum/put-alone.js';
 import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
 import { writeAll } from '../quorum/write-all.js';
+import { LOT_ROWS_MIN } from '../replica/limits.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { clockIn } from '../version/codec.js';
@@ -36,7 +38,7 @@ import { keyExpiryMs } from '../version/key-expiry.js';
 import { COLLECTION, LARGE } from '../version/kinds.js';
 import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../wire/limits.js';
 import type { Batch } from './batch.js';
-import { LEADER_GONE } from './job.js';
+import { type Job, LEADER_GONE } from './job.js';
 import { ENCODED_AT_ONCE_MAX } from './limits.js';
 import type { Slot } from './slot.js';
 
@@ -46,7 +48,9 @@ type Done = (failure: Failure | undefined) => void;
 
 export class Commit {
   readonly #batch: Batch;
+  /** Whether every job has one key, so that no rows need to be written together. */
   readonly #isSeparable: boolean;
+  readonly #jobCount: number;
   readonly #done: Done;
   readonly #unlocked: () => void;
   /** The final rows, and for each its slot. */
@@ -58,12 +62,13 @@ export class Commit {
   #isTooLarge = false;
 
   /**
-   * `isSeparable`: every job has one key, so no rows need to be written together. `done` is called once; unless the failure says otherwise,
+   * `done` is called once; unless the failure says otherwise,
    * nothing was written. `unlocked` is called if the next batch on these keys can start before that.
    */
-  constructor(batch: Batch, isSeparable: boolean, done: Done, unlocked: () => void = () => undefined) {
+  constructor(batch: Batch, jobs: readonly Job[], done: Done, unlocked: () => void = () => undefined) {
     this.#batch = batch;
-    this.#isSeparable = isSeparable;
+    this.#isSeparable = jobs.every(({ address }) => address !== undefined);
+    this.#jobCount = jobs.length;
     this.#done = done;
     this.#unlocked = unlocked;
   }
@@ -71,18 +76,19 @@ export class Commit {
   start(): void {
     const batch = this.#batch;
     const { quorum } = batch.around;
-    let slow: Slot[] | undefined;
+    const slow: Slot[] = [];
     for (const slot of batch.slots.values()) {
       const result = (batch.strict && batch.tidyStrict(slot)) ?? this.#encode(slot);
-      if (result === 'slow') slow = [...(slow ?? []), slot];
+      if (result === 'slow') slow.push(slot);
       else if (result !== undefined) return this.#abort(result);
     }
     // A leader without disk space keeps its locks while the other replicas store the rows.
     const lacksRoom =
       quorum.replica.isDiskShort && [...batch.slots.values()].some(({ address }) => placementOf(quorum, address).n > 1);
     if (lacksRoom) batch.involveOthers();
-    if (slow === undefined && batch.remote === undefined && batch.isFresh) this.#writeLocally();
-    else void this.#finish(slow ?? []);
+    if (slow.length === 0 && batch.remote === undefined && batch.isFresh) return this.#writeLocally();
+    batch.outlastTick();
+    void this.#finish(slow);
   }
 
   async #finish(slow: readonly Slot[]): Promise<void> {
@@ -118,9 +124,19 @@ export class Commit {
   #writeLocally(): void {
     const { around, locks } = this.#batch;
     const rows = this.#rows;
-    const refusal = this.#refusal(!this.#isSeparable);
+    // The many rows of one command are a bulk write, which should not push other keys out of memory.
+    const isBulk = this.#isSeparable && rows.length >= this.#jobCount * LOT_ROWS_MIN;
+    const alone = isBulk ? undefined : durabilityAlone(around.quorum, this.#batch.slots.values());
+    const refusal = this.#refusal(!this.#isSeparable && alone === undefined);
     if (refusal !== undefined || rows.length === 0) return this.#abort(refusal);
     const quiet = [...this.#dirty.keys()].every(({ manyRows }) => manyRows?.changed.size === 0);
+    const stored = (): void => {
+      this.#checkIn(quiet);
+      this.#batch.unlock();
+      this.#unlocked();
+    };
+    if (alone !== undefined && storeAlone(around.quorum, rows, !this.#isSeparable, alone, stored, this.#done)) return;
+    this.#batch.outlastTick();
     let isWithinCall = true;
     writeAll(around.quorum, rows, this.#isSeparable ? 'key' : 'led', this.#done, (progress) => {
       this.#checkIn(progress === 'local' && isWithinCall && quiet);
@@ -133,12 +149,12 @@ export class Commit {
   /** For one command that has changed very many elements. Once the first step is written, the others follow whatever happens. */
   async #writeInSteps(slot: Slot, rows: ManyRows): Promise<void> {
     const batch = this.#batch;
-    const { large, quorum } = batch.around;
+    const { quorum } = batch.around;
     if (!(await batch.holdsLocks())) return this.#abort(LEADER_GONE);
     const outcome = new SharedOutcome();
     const writes: Promise<void>[] = [];
     let failure = this.#encodeHeader(slot);
-    let isIntact = true;
+    let [isIntact, isStored] = [true, true];
     for (const some of inParts(rows.log.drain(), ROWS_WRITTEN_AT_ONCE)) {
       const dirty = rows.dirtyRows(new Map(some));
       failure ??= await this.#encodeLoaded(slot, rows, dirty, writes.length === 0);
@@ -151,14 +167,14 @@ export class Commit {
         );
         writes.push(written.then((failed) => outcome.add(failed)));
       });
-      isIntact &&= (await progress) === 'local';
+      if ((await progress) !== 'local') isStored = false;
       rows.changed.clear();
       await sleep(quorum.world.timers, 0);
     }
     if (failure !== undefined) outcome.add(failure);
-    if (!isIntact || failure !== undefined) large.invalidate(slot.address);
-    batch.checkIn(() => isIntact && failure === undefined);
-    batch.locks.unlock();
+    batch.checkIn(() => isIntact && isStored && failure === undefined);
+    if (isStored) batch.unlock();
+    else await batch.locks.abandon();
     await Promise.all(writes);
     this.#done(outcome.failure);
   }
@@ -298,6 +314,7 @@ export class Commit {
     if (failure !== undefined || slot.object === null) return failure;
     if (grown.rowNames !== undefined && source.isLocal) large.noteGrown(address, grown.rowNames);
     if (slot.remoteLeader === undefined) large.agreement.note(address);
+    for (const deletion of grown.deletions) this.#add(slot, deletion.address, deletion.object);
     this.#add(slot, address, slot.object);
     return undefined;
   }

@@ -82,16 +82,19 @@ export class Executor {
    */
   runNow(job: Job, first: Address | undefined): 'run' | 'paused' | 'no' {
     const { quorum } = this.#around;
-    if ((first !== undefined && placementOf(quorum, first).written > 1) || !quorum.replica.takesAtOnce) return 'no';
+    if (this.#tick === undefined && (!quorum.replica.takesAtOnce || (first && placementOf(quorum, first).written > 1)))
+      return 'no';
     const tick = this.#tick ?? this.#beginTick();
     const { batch, jobs } = tick;
     const { savepoint } = batch;
     if (savepoint >= (tick.hasPrograms || job.address === undefined ? TICK_ATOMIC_WRITES_MAX : TICK_WRITES_MAX))
       return 'no';
+    if (first !== undefined && !batch.slots.has(first.name) && batch.lockNow(first) === undefined) return 'no';
     const tx = new Tx(batch, job, jobs.length === 0 && job.address === undefined);
     job.run(tx);
     if (!tx.hasEnded) {
       this.#tick = undefined;
+      batch.outlastTick();
       void whenEnded(tx).then(() => this.#resume(tick, job, tx, savepoint));
       return 'paused';
     }
@@ -160,14 +163,14 @@ export class Executor {
     if (tick !== undefined) this.#commit(tick);
   };
 
-  #commit({ batch, jobs, hasPrograms }: TickBatch): void {
+  #commit({ batch, jobs }: TickBatch): void {
     const done = (failure: Failure | undefined): void => {
       for (const job of jobs) {
         if (job.client !== undefined) job.client.uncommittedJobs--;
         job.end(failure);
       }
     };
-    new Commit(batch, !hasPrograms, done).start();
+    new Commit(batch, jobs, done).start();
   }
 
   #runNext(name: string, queue: KeyQueue): void {

@@ -8,7 +8,6 @@ import type { Summary } from '../census/tally.js';
 import { LargeCollections } from '../collections/large-collections.js';
 import { loadRows } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
-import type { Placement } from '../placement/placement.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { READ_FRESH_MS, READ_TRIES_MAX } from '../quorum/eligibility/limits.js';
 import { placementOf } from '../quorum/key-placement.js';
@@ -94,15 +93,6 @@ export class LockSet implements LockHolder {
     return wanted.every(({ address }) => this.#around.table.isFree(address.name));
   }
 
-  /** HOT PATH. Locks a key that needs no quorum read, because this node is its only replica. Undefined: that would take a wait. */
-  lockNow(address: Address, { n, written }: Placement): LockedKey | undefined {
-    const { reader, table } = this.#around;
-    const key = n === 1 && written === 1 && !this.isEnded ? reader.readNow(address) : undefined;
-    if (key === undefined || !table.tryLock(address.name)) return undefined;
-    this.#hold(address);
-    return key;
-  }
-
   /** Locks in the order of the names, so that no two batches deadlock. Free keys are locked during this call. Never rejects. */
   async lock(wanted: readonly LockRequest[], waitMs?: number): Promise<Granted | Failure> {
     const { quorum, reader, strict, table } = this.#around;
@@ -111,7 +101,7 @@ export class LockSet implements LockHolder {
     this.workingSinceUs = undefined;
     for (const { address } of wanted.toSorted((a, b) => (a.address.name < b.address.name ? -1 : 1))) {
       if (this.isEnded) return LEADER_GONE;
-      if (table.tryLock(address.name)) this.#hold(address);
+      if (table.tryLock(address.name)) this.adopt(address);
       else if (!(await this.#queueFor(address, waitMs))) return this.isEnded ? LEADER_GONE : LOCK_TIMEOUT;
     }
     let reads: QuorumRead[] = [];
@@ -185,7 +175,8 @@ export class LockSet implements LockHolder {
     void this.abandon();
   }
 
-  #hold(address: Address): void {
+  /** Takes over a lock that was acquired for it. */
+  adopt(address: Address): void {
     this.names.push(address.name);
     this.addresses.push(address);
   }
@@ -204,7 +195,7 @@ export class LockSet implements LockHolder {
       this.#interrupt = () => end(false);
       table.lock(address.name, () => {
         if (!isWaiting || this.isEnded) return table.unlock(address.name);
-        this.#hold(address);
+        this.adopt(address);
         end(true);
       });
     });

@@ -16,7 +16,15 @@ export interface LockHolder {
   revoke(): void;
 }
 
+/** The locks of the tick's batch. Most end before anything else wants them, so they only enter the table when something does. */
+export interface TickLocks {
+  readonly keys: ReadonlyMap<string, { readonly address: Address }>;
+  /** From now on the batch holds this lock in the table. */
+  adopt(address: Address): void;
+}
+
 export class LockTable {
+  tick: TickLocks | undefined;
   /** Is called for a key whose lock has been held for `BUSY_MS`. */
   onBusy: (name: string) => void = () => undefined;
   readonly #world: Pick<World, 'clock' | 'timers'>;
@@ -31,16 +39,21 @@ export class LockTable {
   }
 
   get isEmpty(): boolean {
-    return this.#order.isEmpty;
+    return this.tick === undefined && this.#order.isEmpty;
   }
 
   /** Whether the key has no holder and no waiter. */
   isFree(name: string): boolean {
-    return this.#order.isFree(name);
+    return this.isUnlisted(name) && this.tick?.keys.has(name) !== true;
+  }
+
+  /** As `isFree`, for the tick's batch itself. */
+  isUnlisted(name: string): boolean {
+    return this.#order.isEmpty || this.#order.isFree(name);
   }
 
   isLocked(name: string): boolean {
-    return this.#order.isHeld(name);
+    return this.#order.isHeld(name) || this.tick?.keys.has(name) === true;
   }
 
   isAwaited(name: string): boolean {
@@ -53,13 +66,14 @@ export class LockTable {
 
   /** Calls `granted` when the caller has the lock, which may be during this call. */
   lock(name: string, granted: () => void): void {
+    this.#list(name);
     if (this.#order.waits(name, () => this.lock(name, granted))) return;
     this.#order.hold(name);
     granted();
   }
 
   tryLock(name: string): boolean {
-    const isFree = this.#order.isFree(name);
+    const isFree = this.isFree(name);
     if (isFree) this.#order.hold(name);
     return isFree;
   }
@@ -74,17 +88,32 @@ export class LockTable {
    * to wait, because it would use the actor of the lock's holder.
    */
   waits({ name }: Address, again: () => void): boolean {
+    this.#list(name);
     return this.#order.isHeld(name) && this.#order.waits(name, again);
   }
 
   /** Calls `done` once all present holders and waiters of these keys have unlocked them. */
   whenUnlocked(isMeant: (name: string) => boolean, done: () => void): void {
+    this.listTick();
     let left = 1;
     const ended = (): void => {
       if (--left === 0) done();
     };
     for (const name of this.#order.heldKeys()) if (isMeant(name) && this.#order.waits(name, ended)) left++;
     ended();
+  }
+
+  /** Enters all locks of the tick's batch, which will outlast its tick. */
+  listTick(): void {
+    for (const name of this.tick?.keys.keys() ?? []) this.#list(name);
+    this.tick = undefined;
+  }
+
+  #list(name: string): void {
+    const key = this.tick?.keys.get(name);
+    if (key === undefined || this.#order.isHeld(name)) return;
+    this.#order.hold(name);
+    this.tick?.adopt(key.address);
   }
 
   revoke(isMeant: (name: string) => boolean): void {

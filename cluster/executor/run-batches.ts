@@ -139,9 +139,8 @@ export class BatchRunner {
       // The load may have been for only one of the jobs.
       return jobs.length > 1 && unloaded !== KEEPS_CHANGING ? this.#oneByOne(jobs) : this.#fail(jobs, unloaded);
     }
-    const isSeparable = jobs[0].address !== undefined;
     const failure = await new Promise<Failure | undefined>((resolve) => {
-      new Commit(batch, isSeparable, resolve, rest.length === 0 ? this.#unlocked : undefined).start();
+      new Commit(batch, ran, resolve, rest.length === 0 ? this.#unlocked : undefined).start();
     });
     if (isLate) await new Promise<void>((resolve) => this.#around.quorum.world.timers.endOfTurn(resolve));
     if (failure === undefined || mayHaveWritten(failure)) return [...this.#end(ran, failure), ...rest];

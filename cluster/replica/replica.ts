@@ -35,6 +35,7 @@ import {
 import { type RecordObserver, UNOBSERVED } from '../memory/record-observer.js';
 import { Space } from '../memory/space.js';
 import {
+  BUFFER,
   type Durability,
   type HeldWrite,
   LOG,
@@ -447,6 +448,11 @@ export class Replica {
     if (refused !== undefined) return this.#refuse(refused, waiter);
     if (this.lots.isLot(rows)) return this.lots.write(rows, merges, durability, waiter, stored);
     return this.#keepTogether(rows, merges, durability, waiter);
+  }
+
+  /** As `writeTogether` with `merges`, while this `takesAtOnce`. The rows stay in memory, however many they are. */
+  mergeInMemory(rows: RowGroup, durability: Durability, waiter: WriteWaiter): StoreAnswer | undefined {
+    return this.#keepTogether(rows, true, durability, waiter);
   }
 
   #keepTogether(rows: RowGroup, merges: boolean, durability: Durability, waiter: WriteWaiter): StoreAnswer | undefined {

@@ -326,7 +326,7 @@ export class Session implements Keys, JobClient {
     }
   }
 
-  /** Whether this node is the key's only replica, and the client has no earlier request on the key that waits. */
+  /** Whether this node is the key's only replica, and no earlier request of the client on the key waits. */
   #mayRunNow(address: Address): boolean {
     const order = this.#order;
     return (
