@@ -2,31 +2,33 @@
 
 import { answerSummaries } from './collections/answer-summaries.js';
 import type { SweepLocks } from './collections/element-sweep.js';
-import type { CollectionOptions } from './collections/large-collections.js';
 import { LargeCollections } from './collections/large-collections.js';
 import { ONE_ROW_CACHE_SHARE } from './collections/limits.js';
+import type { CollectionOptions } from './collections/many-rows.js';
 import { OneRowCache } from './collections/one-row.js';
 import { Grants } from './compat/grants.js';
 import { answerRows } from './compat/leader-rows.js';
 import { LockClient } from './compat/lock-client.js';
 import { answerLocks } from './compat/lock-service.js';
-import { Databases } from './databases/databases.js';
+import type { Databases } from './databases/databases.js';
 import type { BatchDependencies } from './executor/batch.js';
 import { Executor } from './executor/executor.js';
 import { KeyReader } from './executor/key-reader.js';
 import { LockTable } from './executor/lock-table.js';
 import type { StrictKeys } from './executor/strict-keys.js';
 import { sweepLocks } from './executor/sweep-locks.js';
-import { Peers } from './peers.js';
+import type { Peers } from './peers.js';
 import type { QuorumDependencies } from './quorum/dependencies.js';
 import type { Leading } from './quorum/eligibility/hand-over.js';
 import type { NodeId } from './ring/ring.js';
-import type { Forwarding, SessionDependencies } from './routing/dependencies.js';
+import type { Forwarding } from './routing/dependencies.js';
 import { InboundRequests } from './routing/inbound-requests.js';
 import { LongAnswers } from './routing/long-answers.js';
 import { RequestBatcher } from './routing/request-batcher.js';
+import type { SessionDependencies } from './routing/session.js';
 import { Session } from './routing/session.js';
-import { QUERY_KIND, Queries } from './wire/queries.js';
+import type { StrictBase } from './strict/strict-node.js';
+import { QUERY_KIND, type Queries } from './wire/queries.js';
 
 export interface CoreOptions extends CollectionOptions, Pick<BatchDependencies, 'valueBytesMax' | 'isCache'> {
   readonly self: NodeId;
@@ -35,16 +37,6 @@ export interface CoreOptions extends CollectionOptions, Pick<BatchDependencies, 
   readonly forwarding: Forwarding;
   /** Whether every node reads disk format 9. */
   readonly isUpgraded: () => boolean;
-}
-
-/** What the implementation of strict keyspaces is built on. */
-export interface StrictBase {
-  readonly table: LockTable;
-  readonly large: LargeCollections;
-  readonly longAnswers: LongAnswers;
-  /** The locks of strict batches. */
-  grants(): { readonly hasGrants: boolean; unlock(owner: NodeId, id: number): void };
-  openSession(): Session;
 }
 
 export class Core<S extends StrictKeys = StrictKeys> {

@@ -10,7 +10,7 @@ import { MalformedFields } from '../wire/byte-fields.js';
 import type { AnswerQuery } from '../wire/queries.js';
 import { hideByOwnHead } from './agreement.js';
 import { MISSED_BYTES, MISSED_ROWS, NAMES_A_PAGE } from './limits.js';
-import { Preloader } from './preloader.js';
+import type { Preloader } from './preloader.js';
 import {
   type CollectionQuestion,
   decodeQuestion,

@@ -1,13 +1,13 @@
 /** The interface between the cluster and the server's data types. The cluster stores elements and knows no command. */
 
-import { PackedElements } from '../packed/packed-elements.js';
+import type { PackedElements } from '../packed/packed-elements.js';
 import type { CollectionType, Element } from '../version/collection.js';
 import { collectionClock } from '../version/collection.js';
 import type { FoldedSibling } from '../version/counter-fold.js';
 import type { Written } from '../version/encoded.js';
 import { COLLECTION } from '../version/kinds.js';
 import type { Dot, VersionVector } from '../version/object.js';
-import { ElementLog } from './element-log.js';
+import type { ElementChanges, ElementLog } from './element-log.js';
 
 /** The stored state from which a live value is built. */
 export interface KeyHeld {
@@ -21,9 +21,6 @@ export interface KeyHeld {
   readonly flushedUpTo: number;
   readonly nowMs: number;
 }
-
-/** New states of elements, by name. Undefined means deleted. */
-export type ElementChanges = ReadonlyMap<string, Element | undefined>;
 
 /** `count` elements are not loaded. Of a list or a stream, all names before `from` and from `to` on are loaded. */
 export interface Gap {
@@ -70,4 +67,11 @@ export interface DataType<T = unknown> {
 /** The clock of a one-row collection after a write with `dot`. */
 export function clockAfter({ newest, seen }: KeyHeld, dot: Dot): VersionVector {
   return new Map(newest?.kind === COLLECTION ? collectionClock(newest.value) : seen).set(dot.actor, dot.counter);
+}
+
+/** One step of a scan: the names from `from` up to `to`, and the cursor that follows. */
+export interface ScanStep {
+  readonly from: string;
+  readonly to: string | undefined;
+  readonly next: number;
 }

@@ -3,7 +3,6 @@
 import type { Element } from '../version/collection.js';
 import type { Dot } from '../version/object.js';
 import type { Sums } from '../version/sums.js';
-import type { ElementChanges } from './data-type.js';
 
 export interface DotSource {
   nextDot(): Dot;
@@ -107,3 +106,6 @@ export class ElementLog {
     this.version++;
   }
 }
+
+/** New states of elements, by name. Undefined means deleted. */
+export type ElementChanges = ReadonlyMap<string, Element | undefined>;

@@ -16,7 +16,7 @@ import { decodeHead, type LargeHead } from '../version/large-collection.js';
 import { isLive, type Sibling, type VersionVector } from '../version/object.js';
 import { isHidden } from '../version/rows-ahead.js';
 import { decodeSummed, encodeSummed } from '../version/sums.js';
-import { type RowRead } from './element-runs.js';
+import type { RowRead } from './element-runs.js';
 
 const NOTHING = Buffer.alloc(0);
 const NO_ELEMENTS: RowRead = { elements: [] };

@@ -23,7 +23,7 @@ import { type Dot, hasSeen, isLive, type VersionVector } from '../version/object
 import { waits } from '../version/rows-ahead.js';
 import { supersededRows } from './conversion.js';
 import { DELETED, hiddenBy } from './element-rows.js';
-import { LargeCollections } from './large-collections.js';
+import type { LargeCollections } from './large-collections.js';
 import {
   AHEAD_MS_MAX,
   REMAINS_LOOK_MS,

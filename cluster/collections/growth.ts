@@ -15,7 +15,7 @@ import type { Policy, RowPut, RowsToWrite } from '../quorum/row-put.js';
 import { madeRow } from '../quorum/row-put.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import { LOT_COLLECTION_MIN } from '../replica/limits.js';
-import { Address, elementName } from '../ring/address.js';
+import { type Address, elementName } from '../ring/address.js';
 import { actorBytes } from '../version/actor.js';
 import type { Collection, CollectionType, Element } from '../version/collection.js';
 import type { Written } from '../version/encoded.js';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import type { CollectionType } from '../version/collection.js';
 import type { DataType, Side } from './data-type.js';
 import type { DotSource } from './element-log.js';
-import { LiveValue } from './live-value.js';
+import type { LiveValue } from './live-value.js';
 
 /** Cursors of scans by name are at least this, and below twice as much. */
 export const NAME_CURSOR_MIN = 2 ** 48;
@@ -12,13 +12,6 @@ export const NAME_CURSOR_MIN = 2 ** 48;
 export interface ScanAsked {
   readonly cursor: number;
   readonly count: number;
-}
-
-/** One step of a scan: the names from `from` up to `to`, and the cursor that follows. */
-export interface ScanStep {
-  readonly from: string;
-  readonly to: string | undefined;
-  readonly next: number;
 }
 
 /** Which part of a many-row collection must be in memory. */

@@ -1,12 +1,16 @@
 /** HOT PATH. What an object means for the commands of collections. */
 
 import type { PlacementDependencies } from '../quorum/dependencies.js';
-import { Address } from '../ring/address.js';
+import type { Elements } from '../replica/elements.js';
+import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { siblingsIn } from '../version/codec.js';
 import { seenBy } from '../version/collection-fold.js';
 import type { FoldedSibling } from '../version/counter-fold.js';
+import { newestKind, siblingCount } from '../version/encoded.js';
 import { foldSiblings } from '../version/folded.js';
+import { LARGE } from '../version/kinds.js';
+import { decodeHead } from '../version/large-collection.js';
 import type { VersionVector } from '../version/object.js';
 import { isLive } from '../version/object.js';
 import type { KeyHeld } from './data-type.js';
@@ -31,4 +35,15 @@ export function keyHeld(
   const newest = shown.find((value) => isLive(value, nowMs));
   const beside = values.filter((value) => value !== newest && isLive(value, nowMs));
   return { newest, beside, seen: seenBy(values), flushedUpTo, nowMs };
+}
+
+/** Tells the replica which rows the header hides. They do not count, so replicas agree however far each has been swept. */
+export function hideUnder(elements: Elements, address: Address, { newest }: KeyHeld): void {
+  if (newest?.kind === LARGE) elements.hide(address, decodeHead(newest.value).hidden);
+}
+
+export function mayHaveRows(object: ObjectBytes): boolean {
+  return siblingCount(object) > 1
+    ? siblingsIn(object).some(({ kind }) => kind === LARGE)
+    : newestKind(object) === LARGE;
 }

@@ -1,23 +1,22 @@
 /** Gives batches the many-row collections of their keys: from the cache, or loaded as far as their commands need them. */
 
 import assert from 'node:assert/strict';
-import { ChangedRows } from '../census/changed-rows.js';
+import type { ChangedRows } from '../census/changed-rows.js';
 import type { Summary } from '../census/tally.js';
 import type { Failure } from '../failure.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
-import { Elements } from '../replica/elements.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { collectionTypeOf } from '../version/collection.js';
-import { LARGE } from '../version/kinds.js';
 import { decodeHead } from '../version/large-collection.js';
-import { Peer } from '../wire/peer.js';
+import type { Peer } from '../wire/peer.js';
 import { Agreement, isSameSummary } from './agreement.js';
 import type { KeyHeld } from './data-type.js';
 import type { DotSource } from './element-log.js';
 import { NO_DOTS } from './element-log.js';
-import type { CommandSet, Need } from './key-command.js';
+import type { Need } from './key-command.js';
 import { dataTypeOf } from './key-command.js';
+import { hideUnder } from './key-held.js';
 import {
   AGREE_TRIES_MAX,
   CHEAP_ELEMENTS_MAX,
@@ -29,6 +28,7 @@ import {
   SAMPLE_ROWS,
   SCANNED_WHOLE_MAX,
 } from './limits.js';
+import type { CollectionOptions } from './many-rows.js';
 import { ManyRows } from './many-rows.js';
 import { ManyRowsCache } from './many-rows-cache.js';
 import { OneRow } from './one-row.js';
@@ -54,15 +54,6 @@ export interface LargeKey {
   readonly leaderRows: RowSource | undefined;
   /** The count and checksum that the leader has verified. Undefined: this node is the leader, and has not done so yet. */
   summary: Summary | undefined;
-}
-
-export interface CollectionOptions {
-  /** Undefined: this node runs no commands on collections. */
-  readonly commands: CommandSet | undefined;
-  /** A collection with more elements gets a row for each. */
-  readonly oneRowElementsMax: number;
-  /** How many elements of many-row collections fit in memory. */
-  readonly loadedElementsMax: number;
 }
 
 export class LargeCollections {
@@ -94,7 +85,7 @@ export class LargeCollections {
 
   /** A collection with nothing loaded yet. */
   create(
-    { address, held, leaderRows }: Pick<LargeKey, 'address' | 'held' | 'leaderRows'>,
+    { address, held, leaderRows }: Pick<LargeKey, 'address' | 'held'> & Partial<Pick<LargeKey, 'leaderRows'>>,
     pause: LoaderOptions['pause'] = () => this.#yield(),
     changed?: ChangedRows,
   ): ManyRows {
@@ -397,9 +388,4 @@ export class LargeCollections {
 
 function namesIn(needs: readonly Need[]): string[] {
   return needs.flatMap((need) => (need.kind === 'names' ? need.names : []));
-}
-
-/** Tells the replica which rows the header hides. They do not count, so replicas agree however far each has been swept. */
-export function hideUnder(elements: Elements, address: Address, { newest }: KeyHeld): void {
-  if (newest?.kind === LARGE) elements.hide(address, decodeHead(newest.value).hidden);
 }

@@ -1,9 +1,8 @@
 /** HOT PATH. A decoded value with its undo log. Commands cannot tell whether it is stored in one row or in many. */
 
 import type { Element } from '../version/collection.js';
-import type { DataType, ElementChanges } from './data-type.js';
-import { ElementLog } from './element-log.js';
-import type { ScanStep } from './key-command.js';
+import type { DataType, ScanStep } from './data-type.js';
+import type { ElementChanges, ElementLog } from './element-log.js';
 
 export abstract class LiveValue {
   readonly type: DataType;

@@ -1,12 +1,12 @@
 /** The many-row collections that stay in memory between batches, and which of them go when memory is short. */
 
 import type { Clock } from '../ports/clock.js';
-import { Replica } from '../replica/replica.js';
-import { Address } from '../ring/address.js';
+import type { Replica } from '../replica/replica.js';
+import type { Address } from '../ring/address.js';
 import { newestKind } from '../version/encoded.js';
 import { LARGE } from '../version/kinds.js';
 import { CHEAP_ELEMENTS_MAX, OPEN_ELEMENT_BYTES, OPEN_IDLE_MS, OPEN_SHARE_MAX } from './limits.js';
-import { ManyRows } from './many-rows.js';
+import type { ManyRows } from './many-rows.js';
 
 export class ManyRowsCache {
   readonly #replica: Replica;

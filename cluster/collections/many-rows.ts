@@ -5,19 +5,20 @@
 
 import assert from 'node:assert/strict';
 import { ChangedRows } from '../census/changed-rows.js';
-import { Elements } from '../replica/elements.js';
-import { Address } from '../ring/address.js';
+import type { Elements } from '../replica/elements.js';
+import type { Address } from '../ring/address.js';
 import type { Element } from '../version/collection.js';
 import type { Written } from '../version/encoded.js';
 import { COLLECTION } from '../version/kinds.js';
 import type { LargeHead } from '../version/large-collection.js';
 import { decodeHead } from '../version/large-collection.js';
-import type { DataType, ElementChanges, Gap, KeyHeld } from './data-type.js';
+import type { DataType, Gap, KeyHeld } from './data-type.js';
 import { ElementExpiries } from './element-expiries.js';
+import type { ElementChanges } from './element-log.js';
 import { ElementLog, NO_DOTS } from './element-log.js';
 import { elementsIn, writtenAlone } from './element-rows.js';
 import { ElementRuns } from './element-runs.js';
-import type { Need } from './key-command.js';
+import type { CommandSet, Need } from './key-command.js';
 import { GIVEN_AT_ONCE, MORE_TIMES, NAMED_TIMES } from './limits.js';
 import { LiveValue } from './live-value.js';
 import type { LoaderOptions } from './row-loader.js';
@@ -170,4 +171,13 @@ export class ManyRows extends LiveValue {
     else for (const [name, written] of runs.changed(changes, writtenAlone)) rows.push(row(name, written));
     return rows;
   }
+}
+
+export interface CollectionOptions {
+  /** Undefined: this node runs no commands on collections. */
+  readonly commands: CommandSet | undefined;
+  /** A collection with more elements gets a row for each. */
+  readonly oneRowElementsMax: number;
+  /** How many elements of many-row collections fit in memory. */
+  readonly loadedElementsMax: number;
 }

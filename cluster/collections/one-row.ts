@@ -1,7 +1,7 @@
 /** HOT PATH. A value that is stored in the key's own row, and the cache that keeps such values decoded between batches. */
 
 import { inParts } from '../in-parts.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
 import type { Element } from '../version/collection.js';
 import type { Written } from '../version/encoded.js';

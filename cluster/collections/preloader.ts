@@ -20,8 +20,7 @@ import { LARGE } from '../version/kinds.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { isSameSummary } from './agreement.js';
 import type { KeyHeld } from './data-type.js';
-import { keyHeld } from './key-held.js';
-import { hideUnder, type LargeCollections } from './large-collections.js';
+import { hideUnder, keyHeld } from './key-held.js';
 import {
   AHEAD_PAUSE_MS,
   AHEAD_SHARE_MAX,
@@ -32,7 +31,9 @@ import {
   KEPT_TOLD_LOOKS,
   OPEN_IDLE_MS,
 } from './limits.js';
-import type { ManyRows } from './many-rows.js';
+import type { CollectionOptions, ManyRows } from './many-rows.js';
+import type { ManyRowsCache } from './many-rows-cache.js';
+import type { LoaderOptions } from './row-loader.js';
 import type { SavedCollection, Saving } from './saved-collections.js';
 import { readList, readPieces, removeAll, SAVED_MAX, saveAll, unsaved, writeList } from './saved-collections.js';
 import { encodeQuestion } from './summary-message.js';
@@ -54,11 +55,20 @@ interface Load {
   readonly finish: () => Promise<void>;
 }
 
+/** What it uses of `LargeCollections`. */
+interface PreloadTarget {
+  readonly options: CollectionOptions;
+  readonly cache: ManyRowsCache;
+  create(key: { address: Address; held: KeyHeld }, pause?: LoaderOptions['pause'], changed?: ChangedRows): ManyRows;
+  catchUp(rows: ManyRows, held: KeyHeld, mayChange?: () => boolean): Promise<boolean | 'later'>;
+  checkIn(rows: ManyRows, isIntact: boolean): void;
+}
+
 export class Preloader {
   /** Whether it still loads collections that this node led when it crashed. */
   isRecovering = false;
   readonly #node: QuorumDependencies;
-  readonly #large: LargeCollections;
+  readonly #large: PreloadTarget;
   /** Both by address name. */
   readonly #kept = new Map<string, Kept>();
   readonly #loads = new Map<string, Load>();
@@ -79,7 +89,7 @@ export class Preloader {
   #ticks = 0;
   #isStopped = false;
 
-  constructor(quorum: QuorumDependencies, large: LargeCollections) {
+  constructor(quorum: QuorumDependencies, large: PreloadTarget) {
     this.#node = quorum;
     this.#large = large;
   }
@@ -251,7 +261,7 @@ export class Preloader {
       else await sleep(world.timers, AHEAD_PAUSE_MS);
       return this.#isStopped ? STOPPING : undefined;
     };
-    const rows = this.#large.create({ address, held, leaderRows: undefined }, pause, this.#follow(address, own));
+    const rows = this.#large.create({ address, held }, pause, this.#follow(address, own));
     return rows.runs === undefined && (await rows.loader.loadAll()) === undefined ? rows : undefined;
   }
 
@@ -260,7 +270,7 @@ export class Preloader {
     const held = await this.#header(address);
     const fits = this.#large.cache.elements + summary.count <= this.#large.options.loadedElementsMax;
     if (held?.newest?.value.equals(head) !== true || !fits) return undefined;
-    const rows = this.#large.create({ address, held, leaderRows: undefined }, undefined, changed);
+    const rows = this.#large.create({ address, held }, undefined, changed);
     const packed = rows.type.packed?.(rows.value);
     return packed !== undefined && (await readPieces(store, saved, packed)) ? rows : undefined;
   }

@@ -13,6 +13,7 @@ import { beyond } from '../census/runs.js';
 import type { Failure } from '../failure.js';
 import { isLiveRecord } from '../memory/record.js';
 import type { ElementRange } from '../replica/elements.js';
+import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
 import type { Element } from '../version/collection.js';
 import { STREAM_ENTRY } from '../version/collection.js';
@@ -20,10 +21,13 @@ import { newestDot } from '../version/encoded.js';
 import type { LargeHead } from '../version/large-collection.js';
 import type { VersionVector } from '../version/object.js';
 import { isHidden, waits } from '../version/rows-ahead.js';
-import type { Side } from './data-type.js';
+import type { Gap, Side } from './data-type.js';
+import type { ElementExpiries } from './element-expiries.js';
 import { elementsIn } from './element-rows.js';
+import type { ElementRuns } from './element-runs.js';
 import { GIVEN_AT_ONCE, OPENED_AT_ONCE, SAMPLE_ROWS } from './limits.js';
-import { ManyRows } from './many-rows.js';
+import type { LiveValue } from './live-value.js';
+import type { RowSource } from './row-source.js';
 
 /** The collection cannot be loaded whole. Commands that name their elements still work. */
 export const TOO_MANY = {
@@ -62,9 +66,19 @@ export interface LoaderOptions {
   readonly pause: () => Promise<Failure | undefined>;
 }
 
+/** What it uses of `ManyRows`. */
+interface LoadTarget extends Pick<LiveValue, 'take' | 'estimatedSize'> {
+  readonly address: Address;
+  readonly head: LargeHead;
+  readonly source: RowSource;
+  readonly runs: ElementRuns | undefined;
+  readonly expiries: ElementExpiries;
+  setGap(gap: Gap | undefined): void;
+}
+
 /** After a failure the value must be discarded. */
 export class RowLoader {
-  readonly #rows: ManyRows;
+  readonly #rows: LoadTarget;
   readonly #options: LoaderOptions;
   #unloaded: Unloaded | undefined;
   /** The rows that were loaded by name, also absent ones. Undefined: it is not loaded by name. */
@@ -72,7 +86,7 @@ export class RowLoader {
   /** Elements that the value gets next. */
   readonly #pending = new Map<string, Element>();
 
-  constructor(rows: ManyRows, options: LoaderOptions) {
+  constructor(rows: LoadTarget, options: LoaderOptions) {
     this.#rows = rows;
     this.#options = options;
   }

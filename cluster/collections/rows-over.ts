@@ -4,9 +4,9 @@ import { isLiveRecord } from '../memory/record.js';
 import { type ActorId, actorBytes } from '../version/actor.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../version/codec.js';
 import { encodeReplacing, highestCounter, newestDot, newestKind, siblingCount } from '../version/encoded.js';
-import { HybridClock } from '../version/hybrid-clock.js';
+import type { HybridClock } from '../version/hybrid-clock.js';
 import { COLLECTION } from '../version/kinds.js';
-import { type Dot } from '../version/object.js';
+import type { Dot } from '../version/object.js';
 import { DELETED } from './element-rows.js';
 
 /**

@@ -5,9 +5,10 @@
  */
 
 import type { Random } from '../ports/random.js';
-import { Replica } from '../replica/replica.js';
+import type { Replica } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
-import type { ScanAsked, ScanStep } from './key-command.js';
+import type { ScanStep } from './data-type.js';
+import type { ScanAsked } from './key-command.js';
 import { NAME_CURSOR_MIN } from './key-command.js';
 import { CURSORS_MAX, OPENED_AT_ONCE } from './limits.js';
 

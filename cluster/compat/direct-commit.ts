@@ -13,8 +13,6 @@
 import { ask } from '../background/peer-calls.js';
 import type { CommitPart } from '../executor/remote-leaders.js';
 import type { Failure } from '../failure.js';
-import type { Durability } from '../memory/waiters.js';
-import { REFUSED, STORED } from '../memory/waiters.js';
 import { isReachable } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { DurabilityPlan } from '../quorum/durability.js';
@@ -24,19 +22,25 @@ import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 import { beforeWriting, isNothingDone } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import { writeAll } from '../quorum/write-all.js';
-import { whenKnown } from '../replica/when-known.js';
-import { highestCounter } from '../version/encoded.js';
+import type { NodeId } from '../ring/ring.js';
 import { readable } from '../wire/byte-fields.js';
-import { Peer } from '../wire/peer.js';
+import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';
-import { LockClient } from './lock-client.js';
+import type { Grants } from './grants.js';
 import { encodeQuestion, failureIn } from './lock-messages.js';
 
-const NO_ROOM: Failure = { code: 'Overloaded', reason: 'the keys do not fit in memory together' };
+/** What it uses of `LockClient`. */
+interface Participants {
+  readonly quorum: QuorumDependencies;
+  readonly grants: Grants;
+  readonly self: NodeId;
+  unlock(peer: Peer | undefined, id: number, mayLackRows: boolean): void;
+  forgetLater(peer: Peer, id: number): void;
+}
 
 /** Writes the rows and releases all locks. Undefined: the keys have no such replicas, and nothing was done. Never rejects. */
 export function commitDirectly(
-  client: LockClient,
+  client: Participants,
   id: number,
   parts: readonly CommitPart[],
 ): Promise<Failure | undefined> | undefined {
@@ -61,7 +65,7 @@ export function commitDirectly(
 
 /** `needed`: how many peers must have the rows before this node merges them. */
 async function commitAt(
-  client: LockClient,
+  client: Participants,
   id: number,
   parts: readonly CommitPart[],
   peers: readonly Peer[],
@@ -123,32 +127,6 @@ async function commitAt(
 /** All rows, starting with those of one leader. */
 export function ownFirst(own: Pick<CommitPart, 'rows'>, parts: readonly CommitPart[]): FinalRow[] {
   return own.rows.concat(...parts.filter((part) => part !== own).map(({ rows }) => rows));
-}
-
-/** Merges rows into the local replica in one step. `merged` is called when local reads include them, `done` when they are durable. */
-export function mergeAll(
-  { replica, hybridClock }: QuorumDependencies,
-  rows: readonly FinalRow[],
-  durability: Durability,
-  merged: () => void,
-  done: (failure: Failure | undefined) => void,
-): void {
-  const addresses = rows.map(({ address }) => address);
-  const objects = rows.map(({ object }) => object);
-  for (const { address, object } of rows) {
-    hybridClock.observe(highestCounter(object));
-    replica.ahead.expectRow(address);
-  }
-  replica.ahead.fetch();
-  whenKnown(replica, addresses, (unknown) => {
-    replica.ahead.again();
-    const answer = unknown
-      ? undefined
-      : replica.writeTogether({ addresses, objects, isWhole: true }, true, durability, { stored: done });
-    if (answer === undefined) return done(unknown ?? NO_ROOM);
-    if (answer !== REFUSED) merged();
-    if (answer === STORED) done(undefined);
-  });
 }
 
 /** Resolves as soon as it is known whether `needed` answers are true. */

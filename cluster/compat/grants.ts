@@ -7,21 +7,25 @@
 
 import { ask } from '../background/peer-calls.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
-import { LEADER_GONE, NOT_LEADER } from '../executor/job.js';
-import type { Granted, LockDependencies, LockRequest } from '../executor/lock-set.js';
+import type { LockDependencies } from '../executor/lock-set.js';
 import { LockSet } from '../executor/lock-set.js';
+import type { Granted, LockRequest } from '../executor/locked-key.js';
+import { LEADER_GONE, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import type { Durability } from '../memory/waiters.js';
-import { Peers } from '../peers.js';
+import { REFUSED, STORED } from '../memory/waiters.js';
+import type { Peers } from '../peers.js';
 import type { Timer } from '../ports/timers.js';
+import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
 import { writeAll } from '../quorum/write-all.js';
+import { whenKnown } from '../replica/when-known.js';
 import type { NodeId } from '../ring/ring.js';
 import { lifeOf } from '../version/actor.js';
+import { highestCounter } from '../version/encoded.js';
 import { readable } from '../wire/byte-fields.js';
 import { QUERY_KIND } from '../wire/queries.js';
-import { mergeAll } from './direct-commit.js';
 import { CHECKS_GONE, COMMIT_LATE_MS, GRANT_MS_MAX, GRANTS_CHECK_MS, WRITTEN_MS_MAX } from './limits.js';
 import { decodeChanged, encodeQuestion } from './lock-messages.js';
 
@@ -290,4 +294,32 @@ export class Grants {
 
 function nameOf(owner: NodeId, id: number): string {
   return `${owner} ${id}`;
+}
+
+const NO_ROOM: Failure = { code: 'Overloaded', reason: 'the keys do not fit in memory together' };
+
+/** Merges rows into the local replica in one step. `merged` is called when local reads include them, `done` when they are durable. */
+function mergeAll(
+  { replica, hybridClock }: QuorumDependencies,
+  rows: readonly FinalRow[],
+  durability: Durability,
+  merged: () => void,
+  done: (failure: Failure | undefined) => void,
+): void {
+  const addresses = rows.map(({ address }) => address);
+  const objects = rows.map(({ object }) => object);
+  for (const { address, object } of rows) {
+    hybridClock.observe(highestCounter(object));
+    replica.ahead.expectRow(address);
+  }
+  replica.ahead.fetch();
+  whenKnown(replica, addresses, (unknown) => {
+    replica.ahead.again();
+    const answer = unknown
+      ? undefined
+      : replica.writeTogether({ addresses, objects, isWhole: true }, true, durability, { stored: done });
+    if (answer === undefined) return done(unknown ?? NO_ROOM);
+    if (answer !== REFUSED) merged();
+    if (answer === STORED) done(undefined);
+  });
 }

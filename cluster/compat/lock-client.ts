@@ -14,10 +14,10 @@
 
 import type { CallFault } from '../background/peer-calls.js';
 import type { RowSource } from '../collections/row-source.js';
-import { hasReason, LEADER_GONE } from '../executor/job.js';
 import { LOCK_WAIT_MS_MAX } from '../executor/limits.js';
-import type { Granted, LockedKey, LockRequest } from '../executor/lock-set.js';
-import { LOCK_TIMEOUT, LockSet } from '../executor/lock-set.js';
+import { LOCK_TIMEOUT, type LockSet } from '../executor/lock-set.js';
+import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js';
+import { hasReason, LEADER_GONE } from '../executor/locked-key.js';
 import type { CommitPart, RemoteLeaders, RemoteLocks } from '../executor/remote-leaders.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
@@ -28,12 +28,12 @@ import { beforeWriting, isNothingDone, ofPart } from '../quorum/outcome.js';
 import type { FinalRow, WriteScope } from '../quorum/write-all.js';
 import { writeAll } from '../quorum/write-all.js';
 import type { NodeId } from '../ring/ring.js';
-import { areElsewhere, fetchAnswers, LongAnswers } from '../routing/long-answers.js';
+import { areElsewhere, fetchAnswers, type LongAnswers } from '../routing/long-answers.js';
 import { readable } from '../wire/byte-fields.js';
-import { Peer } from '../wire/peer.js';
+import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { commitDirectly, ownFirst } from './direct-commit.js';
-import { Grants, REVOKED } from './grants.js';
+import { type Grants, REVOKED } from './grants.js';
 import { LeaderRows } from './leader-rows.js';
 import {
   COMMIT_BYTES_MAX,

@@ -31,7 +31,7 @@
  */
 
 import type { Extent } from '../census/collections.js';
-import type { Granted, LockedKey, LockRequest } from '../executor/lock-set.js';
+import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Durability } from '../replica/replica.js';

@@ -1,18 +1,18 @@
 /** Serves the lock and commit requests of batches at other nodes (`QUERY_KIND.transaction`). */
 
+import { mayHaveRows } from '../collections/key-held.js';
 import type { BatchDependencies } from '../executor/batch.js';
-import { mayHaveRows } from '../executor/key-reader.js';
-import type { Granted, LockedKey, LockRequest } from '../executor/lock-set.js';
+import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { isLeader } from '../quorum/key-placement.js';
 import { isNothingDone } from '../quorum/outcome.js';
-import { LongAnswers, NO_ROOM_FOR_ANSWERS } from '../routing/long-answers.js';
+import { type LongAnswers, NO_ROOM_FOR_ANSWERS } from '../routing/long-answers.js';
 import { MalformedFields } from '../wire/byte-fields.js';
 import { FRAME_HEADER_BYTES } from '../wire/frames.js';
 import { frameBytesMax } from '../wire/limits.js';
 import type { AnswerQuery } from '../wire/queries.js';
 import { QuietLog } from '../wire/quiet-log.js';
-import { Grants } from './grants.js';
+import type { Grants } from './grants.js';
 import type { TransactionQuestion } from './lock-messages.js';
 import { decodeQuestion, encodeChanged, encodeFailure, encodeTaken } from './lock-messages.js';
 

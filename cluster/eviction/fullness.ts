@@ -1,6 +1,6 @@
 /** How full a node is, given that some of what it holds is on its way out: dead keys, and the rows of deleted collections. */
 
-import { Databases } from '../databases/databases.js';
+import type { Databases } from '../databases/databases.js';
 import type { Keys } from '../executor/keys.js';
 import type { StrictKeys } from '../executor/strict-keys.js';
 import type { WriteDependencies } from '../quorum/dependencies.js';

@@ -3,17 +3,17 @@
  * the leader then grants the same object and actor, the writes made on the assumption stand, and the job need not run again.
  */
 
+import { mayHaveRows } from '../collections/key-held.js';
 import type { Target } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { leaderOf } from '../quorum/key-placement.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { actorBytes, lifeOf, readActor } from '../version/actor.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { epochOfFlush } from '../version/counter.js';
 import { highestCounter, newestDot, objectAlone, siblingCount } from '../version/encoded.js';
-import { mayHaveRows } from './key-reader.js';
-import type { LockedKey } from './lock-set.js';
+import type { LockedKey } from './locked-key.js';
 import { Slot } from './slot.js';
 
 export class Assumptions {

@@ -38,8 +38,9 @@ import { keyExpiryMs } from '../version/key-expiry.js';
 import { COLLECTION, LARGE } from '../version/kinds.js';
 import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../wire/limits.js';
 import type { Batch } from './batch.js';
-import { type Job, LEADER_GONE } from './job.js';
+import type { Job } from './job.js';
 import { ENCODED_AT_ONCE_MAX } from './limits.js';
+import { LEADER_GONE } from './locked-key.js';
 import type { Slot } from './slot.js';
 
 const TOO_SLOW: Failure = { code: 'Overloaded', reason: 'the transaction took too long' };

@@ -8,14 +8,15 @@
 
 import type { Failure } from '../failure.js';
 import { leaderOf, placementOf } from '../quorum/key-placement.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
 import type { BatchDependencies } from './batch.js';
 import { Batch } from './batch.js';
 import { Commit } from './commit.js';
-import { Job, KEY_BUSY } from './job.js';
+import type { Job } from './job.js';
 import { ProgramJob } from './jobs.js';
 import { KEY_JOBS_MAX, PROGRAM_JOBS_MAX, TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from './limits.js';
+import { KEY_BUSY } from './locked-key.js';
 import { BatchRunner } from './run-batches.js';
 import { whenEnded } from './run-jobs.js';
 import { Tx } from './tx.js';

@@ -1,43 +1,11 @@
 /** A job is what runs as one step: an update, commands on one key, an `EXEC` or a script. */
 
 import type { Failure } from '../failure.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
-import { Tx } from './tx.js';
-
-/** This node is not the key's leader, and has done nothing. */
-export const NOT_LEADER = { code: 'Overloaded', reason: 'another node leads the key' } as const satisfies Failure;
-
-// Other nodes compare the next two reasons as strings.
-
-/** A leader has gone before anything was written, so the batch can be retried. */
-export const LEADER_GONE = {
-  code: 'Overloaded',
-  reason: 'the nodes that lead its keys keep going away',
-} as const satisfies Failure;
-
-/** The key has been locked for long. The job has not run, and its origin sends it again. */
-export const KEY_BUSY = { code: 'Overloaded', reason: 'a large collection is being read' } as const satisfies Failure;
-
-export function hasReason(failure: Failure | undefined, { reason }: { readonly reason: string }): boolean {
-  return failure !== undefined && 'reason' in failure && failure.reason === reason;
-}
-
-/** A key that a job wants locked. */
-export interface WantedKey {
-  readonly address: Address;
-  /** False: it is only overwritten, so no quorum is read. */
-  readonly reads: boolean;
-  /** The job does not declare it, and may not need it. It is only locked if it is free. */
-  readonly isGuess?: boolean;
-}
-
-/** Each key once. It is read if any entry reads it. */
-export function eachOnce(wanted: readonly WantedKey[]): readonly WantedKey[] {
-  const each = new Map<string, WantedKey>();
-  for (const one of wanted) if (one.reads || !each.has(one.address.name)) each.set(one.address.name, one);
-  return each.size === wanted.length ? wanted : [...each.values()];
-}
+import type { WantedKey } from './locked-key.js';
+import { eachOnce, toRead } from './locked-key.js';
+import type { Tx } from './tx.js';
 
 /** Whose jobs these are. The jobs of one client take effect in order on each key. */
 export interface JobClient {
@@ -85,8 +53,4 @@ export abstract class Job {
   addKeys(addresses: readonly Address[]): void {
     if (addresses.length > 0) this.keys = eachOnce([...this.keys, ...addresses.map(toRead)]);
   }
-}
-
-export function toRead(address: Address): WantedKey {
-  return { address, reads: true };
 }

@@ -2,15 +2,15 @@
 
 import type { CommandRequest, Work } from '../collections/key-command.js';
 import type { Failure } from '../failure.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import type { Change } from '../updates/change.js';
 import type { ChangeOutcome } from '../updates/held.js';
 import type { ObjectBytes } from '../version/codec.js';
-import type { WantedKey } from './job.js';
 import { Job } from './job.js';
 import type { Keys, ModifyDone, RunWithin } from './keys.js';
-import { Slot } from './slot.js';
-import { Tx } from './tx.js';
+import type { WantedKey } from './locked-key.js';
+import type { Slot } from './slot.js';
+import type { Tx } from './tx.js';
 
 /** An update of one key, such as `SET NX` or `INCR`. */
 export class UpdateJob<T> extends Job {

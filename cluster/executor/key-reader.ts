@@ -2,8 +2,8 @@
 
 import { oneRowSibling } from '../collections/conversion.js';
 import { Growth } from '../collections/growth.js';
-import { keyHeld } from '../collections/key-held.js';
-import { hideUnder, KEEPS_CHANGING, LargeCollections } from '../collections/large-collections.js';
+import { hideUnder, keyHeld, mayHaveRows } from '../collections/key-held.js';
+import { KEEPS_CHANGING, type LargeCollections } from '../collections/large-collections.js';
 import { loadRows, storeFailure } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
 import { inParts } from '../in-parts.js';
@@ -17,16 +17,15 @@ import { beforeWriting } from '../quorum/outcome.js';
 import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
 import { madeRow } from '../quorum/row-put.js';
 import { counterDatedBack, successorOf } from '../quorum/successor.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
-import { siblingsIn } from '../version/codec.js';
 import { epochOfFlush } from '../version/counter.js';
 import { highestCounter, joinBytes, newestKind, objectAlone, siblingCount } from '../version/encoded.js';
 import { LARGE } from '../version/kinds.js';
 import type { LargeHead } from '../version/large-collection.js';
 import { decodeHead, encodeHead } from '../version/large-collection.js';
 import { KEYS_READ_AT_ONCE } from './limits.js';
-import type { LockedKey, LockRequest } from './lock-set.js';
+import type { LockedKey, LockRequest } from './locked-key.js';
 
 /** Both are undefined if the key is missing, or was not read. */
 export interface QuorumRead {
@@ -174,10 +173,4 @@ export class KeyReader {
       return { code: 'Overloaded', reason: 'the two forms of a collection could not be merged' };
     return this.#resolveRows({ address, reads: true, rows }, { ...key, object: absorbed }, absorbed);
   }
-}
-
-export function mayHaveRows(object: ObjectBytes): boolean {
-  return siblingCount(object) > 1
-    ? siblingsIn(object).some(({ kind }) => kind === LARGE)
-    : newestKind(object) === LARGE;
 }

@@ -1,5 +1,5 @@
 import type { CommandRequest } from '../collections/key-command.js';
-import { LiveValue } from '../collections/live-value.js';
+import type { LiveValue } from '../collections/live-value.js';
 import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
 import type { Address } from '../ring/address.js';
@@ -9,7 +9,7 @@ import type { Element } from '../version/collection.js';
 import type { Written } from '../version/encoded.js';
 import type { VersionVector } from '../version/object.js';
 import type { KeysExpected } from '../wire/messages.js';
-import type { WantedKey } from './job.js';
+import type { WantedKey } from './locked-key.js';
 
 /**
  * The result of a put. `object` is what the coordinator holds now; its newest sibling is the written value. The bytes

@@ -3,64 +3,25 @@
  * locked, then leadership is confirmed, then R replicas are read: so the read sees every earlier job, and no later one can overtake it.
  */
 
-import type { Extent } from '../census/collections.js';
-import type { Summary } from '../census/tally.js';
-import { LargeCollections } from '../collections/large-collections.js';
+import type { LargeCollections } from '../collections/large-collections.js';
 import { loadRows } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { READ_FRESH_MS, READ_TRIES_MAX } from '../quorum/eligibility/limits.js';
 import { placementOf } from '../quorum/key-placement.js';
 import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
-import { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
+import type { Address } from '../ring/address.js';
 import { joinBytes } from '../version/encoded.js';
-import type { Dot, VersionVector } from '../version/object.js';
-import type { WantedKey } from './job.js';
-import { LEADER_GONE, NOT_LEADER } from './job.js';
-import type { QuorumRead } from './key-reader.js';
-import { KeyReader } from './key-reader.js';
-import type { LockHolder } from './lock-table.js';
-import { LockTable } from './lock-table.js';
+import type { KeyReader, QuorumRead } from './key-reader.js';
+import type { LockHolder, LockTable } from './lock-table.js';
+import type { Granted, LockRequest, WantedKey } from './locked-key.js';
+import { LEADER_GONE, NOT_LEADER } from './locked-key.js';
 import type { KeysGiven, StrictKeys } from './strict-keys.js';
 
 export const LOCK_TIMEOUT: Failure = {
   code: 'Overloaded',
   reason: 'other transactions have had its keys for too long',
 };
-
-/** A key to lock at its leader. */
-export interface LockRequest extends WantedKey {
-  readonly isStrict?: boolean;
-  /** Asks for the summary of a many-row collection. With `asked`, the batch's node is no replica, and also needs its clock and extent. */
-  readonly rows?: 'own' | 'asked' | undefined;
-}
-
-/** A key as its leader has locked and read it. */
-export interface LockedKey {
-  readonly address: Address;
-  readonly object: ObjectBytes | null;
-  /** 8 bytes: the leader's actor for the key. Only the holder of the lock may use it. */
-  readonly actor: Buffer;
-  /** The epoch of a missing key. Undefined if the leader cannot know that the key is missing. */
-  readonly absentEpoch: Dot | undefined;
-  /** The quorum read has failed, and `object` is only what the leader holds. */
-  readonly readFailure?: Failure | undefined;
-  readonly summary?: Summary | undefined;
-  readonly atLead?: RowsAtLeader | undefined;
-}
-
-export interface RowsAtLeader {
-  readonly clock: VersionVector;
-  readonly extent: Extent | undefined;
-}
-
-/** All dots that the leader has minted for these keys are below `counter`. `terms` is set for strict keys: see `KeysGiven`. */
-export interface Granted {
-  readonly counter: number;
-  readonly keys: readonly LockedKey[];
-  readonly terms?: Buffer | undefined;
-}
 
 export interface LockDependencies {
   readonly quorum: QuorumDependencies;

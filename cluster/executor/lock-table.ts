@@ -2,7 +2,7 @@
 
 import type { Timer } from '../ports/timers.js';
 import type { World } from '../ports/world.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
 import { KeyOrder } from './key-order.js';
 import { BUSY_CHECK_MS, BUSY_MS } from './limits.js';

@@ -4,9 +4,9 @@ import type { RowSource } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
 import type { FinalRow } from '../quorum/write-all.js';
-import { Peer } from '../wire/peer.js';
-import type { Granted, LockedKey, LockRequest } from './lock-set.js';
-import { LockSet } from './lock-set.js';
+import type { Peer } from '../wire/peer.js';
+import type { LockSet } from './lock-set.js';
+import type { Granted, LockedKey, LockRequest } from './locked-key.js';
 
 export interface RemoteLeaders {
   /** `local` holds the batch's locks at this node. From now on they are released through the result. */

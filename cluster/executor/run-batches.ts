@@ -6,12 +6,11 @@ import type { Failure } from '../failure.js';
 import { sleep } from '../ports/timers.js';
 import { isLeader, leaderOf } from '../quorum/key-placement.js';
 import { beforeWriting, lacksRoom, mayHaveWritten } from '../quorum/outcome.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import type { BatchDependencies } from './batch.js';
 import { Batch, LOCKS_TAKEN } from './batch.js';
 import { Commit } from './commit.js';
-import type { WantedKey } from './job.js';
-import { eachOnce, hasReason, Job, LEADER_GONE, NOT_LEADER, toRead } from './job.js';
+import type { Job } from './job.js';
 import { byClientAndKeys, byKeys } from './job-groups.js';
 import { ProgramJob } from './jobs.js';
 import {
@@ -22,6 +21,8 @@ import {
   TRANSACTION_RUNS_MAX,
   TRY_LOCK_MS_MAX,
 } from './limits.js';
+import type { WantedKey } from './locked-key.js';
+import { eachOnce, hasReason, LEADER_GONE, NOT_LEADER, toRead } from './locked-key.js';
 import { runJobs } from './run-jobs.js';
 import type { StrictKeys } from './strict-keys.js';
 import { IS_STRICT } from './strict-keys.js';

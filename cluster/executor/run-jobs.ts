@@ -8,10 +8,11 @@ import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import type { Failure } from '../failure.js';
 import { noQuorum } from '../quorum/key-placement.js';
 import { isPast } from '../wire/forward-stamp.js';
-import { Batch } from './batch.js';
-import { eachOnce, Job, toRead } from './job.js';
+import type { Batch } from './batch.js';
+import type { Job } from './job.js';
 import { BATCH_MS_MAX, TRANSACTION_KEYS_MAX, TRANSACTION_RUNS_MAX, WRONG_ASSUMPTIONS_MAX } from './limits.js';
-import { Slot } from './slot.js';
+import { eachOnce, toRead } from './locked-key.js';
+import type { Slot } from './slot.js';
 import { Tx } from './tx.js';
 
 /** A run that has missed something, and the savepoint before it. */

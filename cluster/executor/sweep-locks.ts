@@ -2,7 +2,7 @@
 
 import type { SweepLocks } from '../collections/element-sweep.js';
 import type { KeyCommand } from '../collections/key-command.js';
-import { Executor } from './executor.js';
+import type { Executor } from './executor.js';
 import { CommandsJob } from './jobs.js';
 import type { LockDependencies } from './lock-set.js';
 import { tidiedValue } from './one-value.js';

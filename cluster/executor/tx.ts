@@ -12,7 +12,7 @@ import type { CommandRequest, KeyCommand, Need, Work } from '../collections/key-
 import { workNow } from '../collections/key-command.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { CACHED_ROW_BYTES_MIN } from '../collections/limits.js';
-import { LiveValue } from '../collections/live-value.js';
+import type { LiveValue } from '../collections/live-value.js';
 import { ManyRows } from '../collections/many-rows.js';
 import { OneRow } from '../collections/one-row.js';
 import type { Failure } from '../failure.js';
@@ -32,11 +32,10 @@ import { COLLECTION } from '../version/kinds.js';
 import { decodeHead } from '../version/large-collection.js';
 import type { VersionVector } from '../version/object.js';
 import type { KeysExpected } from '../wire/messages.js';
-import { Batch } from './batch.js';
-import type { WantedKey } from './job.js';
-import { Job } from './job.js';
+import type { Batch } from './batch.js';
 import type { ClientPut, CommandDone, Keys, ModifyDone, OpenKey, PutsDone, RunWithin, WriteDone } from './keys.js';
-import { Slot } from './slot.js';
+import type { WantedKey } from './locked-key.js';
+import type { Slot } from './slot.js';
 
 /** No client sees this, because the job runs again. */
 const STUCK: Failure = { code: 'Refused', reason: 'the transaction has not taken this key' };
@@ -64,15 +63,15 @@ export class Tx implements Keys {
   /** The slot of the latest call. */
   lastSlot: Slot | undefined;
   readonly #batch: Batch;
-  readonly #job: Job;
+  readonly #isSingleKey: boolean;
   readonly #isAlone: boolean;
   readonly #nowMs: number;
   #missed: Map<string, Address> | undefined;
 
   /** `isAlone`: no job on other keys waits for this one. */
-  constructor(batch: Batch, job: Job, isAlone: boolean) {
+  constructor(batch: Batch, job: { readonly address: Address | undefined }, isAlone: boolean) {
     this.#batch = batch;
-    this.#job = job;
+    this.#isSingleKey = job.address !== undefined;
     this.#isAlone = isAlone;
     this.#nowMs = batch.around.quorum.world.clock.nowMs();
   }
@@ -346,7 +345,7 @@ export class Tx implements Keys {
 
   /** Whether a single command only adds something, which merges with whatever the unreachable replicas hold. */
   #merges(address: Address, { code }: Failure, use: Change | KeyCommand | 'overwrites' | undefined): boolean {
-    if (code !== 'ReadQuorumNotMet' || this.#job.address === undefined || typeof use !== 'object') return false;
+    if (code !== 'ReadQuorumNotMet' || !this.#isSingleKey || typeof use !== 'object') return false;
     if ('merges' in use) return use.merges;
     // Others may have deleted the number, so only a primary that is caught up adds to it.
     const { quorum } = this.#batch.around;

@@ -3,7 +3,6 @@
 import type { Counters } from '../counters.js';
 import type { Keyspaces } from '../keyspaces/keyspaces.js';
 import type { Routes } from '../placement/routes.js';
-import type { Target } from '../placement/target.js';
 import type { LatencyRecorder } from '../ports/latency.js';
 import type { World } from '../ports/world.js';
 import type { Durability, Replica, StoreAnswer, WriteWaiter } from '../replica/replica.js';
@@ -12,7 +11,7 @@ import type { NodeId } from '../ring/ring.js';
 import type { Identity } from '../storage/identity.js';
 import type { ActorId } from '../version/actor.js';
 import type { HybridClock } from '../version/hybrid-clock.js';
-import type { KnowsLeads } from './eligibility/knows-leads.js';
+import type { CaughtUpNodes, KnowsLeads, LeaderFencing } from './eligibility/knows-leads.js';
 import type { HedgeQueue } from './hedge.js';
 import type { WritesInFlight } from './writes-in-flight.js';
 
@@ -29,22 +28,6 @@ export interface HintKeeper {
   missedElements(target: NodeId, owner: Address): readonly Address[];
   /** Whether this node knows of any node that has missed writes of the key. */
   isHinted(address: Address): boolean;
-}
-
-/** Which nodes have caught up with the writes that they missed while they were down. */
-export interface CaughtUpNodes {
-  /** HOT PATH. Whether this node and all reachable nodes are caught up. A read that includes a primary then needs only R responses. */
-  readonly areAllWhole: boolean;
-  /**
-   * How many responses a read needs, besides R, to see every write acknowledged with W = `w`. It is 0 if one of `primaries`, which have
-   * responded, is caught up.
-   */
-  readersOf(primaries: readonly Target[], w: number): number;
-}
-
-export interface LeaderFencing {
-  /** A replica has rejected a write of this node as leader. It leads no key until all reachable nodes have confirmed who is eligible. */
-  wasRefused(): void;
 }
 
 /** For finding the replicas of a key. */

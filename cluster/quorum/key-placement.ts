@@ -4,7 +4,7 @@ import type { Failure } from '../failure.js';
 import type { Placement } from '../placement/placement.js';
 import type { Target } from '../placement/target.js';
 import { countReachable, firstReachable } from '../placement/target.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import type { PlacementDependencies, QuorumDependencies } from './dependencies.js';
 
 type Placing = Pick<PlacementDependencies, 'keyspaces' | 'routes'>;

@@ -4,7 +4,7 @@
  */
 
 import type { Failure } from '../failure.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { newestLiveSibling } from '../version/encoded.js';
 import type { QuorumDependencies } from './dependencies.js';

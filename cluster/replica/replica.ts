@@ -35,7 +35,6 @@ import {
 import { type RecordObserver, UNOBSERVED } from '../memory/record-observer.js';
 import { Space } from '../memory/space.js';
 import {
-  BUFFER,
   type Durability,
   type HeldWrite,
   LOG,

@@ -4,8 +4,8 @@
  */
 
 import type { QueuePosition } from '../executor/executor.js';
-import type { WantedKey } from '../executor/job.js';
 import { KeyOrder } from '../executor/key-order.js';
+import type { WantedKey } from '../executor/locked-key.js';
 import type { Address } from '../ring/address.js';
 
 /** A get that asks other nodes, in the list of those of its client. */

@@ -2,15 +2,15 @@
 
 import assert from 'node:assert/strict';
 import type { CommandRequest } from '../collections/key-command.js';
-import { hasReason, KEY_BUSY } from '../executor/job.js';
 import { CommandsJob } from '../executor/jobs.js';
 import type { CommandDone } from '../executor/keys.js';
+import { hasReason, KEY_BUSY } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { noQuorum } from '../quorum/key-placement.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Operate } from '../updates/operation.js';
-import { Peer } from '../wire/peer.js';
+import type { Peer } from '../wire/peer.js';
 import { commandChange, decodeAnswers } from './command-list.js';
 import type { ForwardedReply } from './forwarded.js';
 import { bareReply } from './forwarded.js';

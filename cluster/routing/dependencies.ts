@@ -1,11 +1,8 @@
-import { Databases } from '../databases/databases.js';
-import { Executor } from '../executor/executor.js';
-import { LockTable } from '../executor/lock-table.js';
-import type { StrictKeys } from '../executor/strict-keys.js';
+import type { Executor } from '../executor/executor.js';
+import type { LockTable } from '../executor/lock-table.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
-import { Lateness } from '../wire/forward-stamp.js';
-import { LongAnswers } from './long-answers.js';
-import { RequestBatcher } from './request-batcher.js';
+import type { Lateness } from '../wire/forward-stamp.js';
+import type { LongAnswers } from './long-answers.js';
 
 /** Times and identity for the requests that nodes forward to each other. */
 export interface Forwarding {
@@ -23,10 +20,4 @@ export interface RoutingDependencies {
   readonly table: LockTable;
   readonly forwarding: Forwarding;
   readonly longAnswers: LongAnswers;
-}
-
-export interface SessionDependencies extends RoutingDependencies {
-  readonly batcher: RequestBatcher;
-  readonly strict: StrictKeys;
-  readonly databases: Pick<Databases, 'stored'>;
 }

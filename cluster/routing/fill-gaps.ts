@@ -14,7 +14,7 @@ import { whenKnown } from '../replica/when-known.js';
 import type { Address } from '../ring/address.js';
 import type { Change } from '../updates/change.js';
 import { encodeReplacing } from '../version/encoded.js';
-import type { SessionDependencies } from './dependencies.js';
+import type { SessionDependencies } from './session.js';
 import { Session } from './session.js';
 
 /** A string for a key that may be missing. */

@@ -1,6 +1,6 @@
 /** HOT PATH. Serves all requests of peers: those to this replica, the forwarded ones, and queries. */
 
-import { NOT_LEADER } from '../executor/job.js';
+import { NOT_LEADER } from '../executor/locked-key.js';
 import type { StrictKeys } from '../executor/strict-keys.js';
 import { IS_STRICT } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';

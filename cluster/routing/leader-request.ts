@@ -12,8 +12,8 @@
  * effect: see `applyAgain`.
  */
 
-import { hasReason, KEY_BUSY, NOT_LEADER } from '../executor/job.js';
 import { OBJECT_ANSWERED_MAX } from '../executor/limits.js';
+import { hasReason, KEY_BUSY, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { BUFFER } from '../memory/waiters.js';
 import { isReachable } from '../placement/target.js';

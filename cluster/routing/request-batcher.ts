@@ -6,18 +6,18 @@
 import { requestBytes } from '../collections/key-command.js';
 import { forwardThrough } from '../quorum/eligibility/relay.js';
 import { isLeader } from '../quorum/key-placement.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import type { Change } from '../updates/change.js';
 import { FieldWriter } from '../wire/byte-fields.js';
 import { encodeStamp } from '../wire/forward-stamp.js';
-import { Peer } from '../wire/peer.js';
+import type { Peer } from '../wire/peer.js';
 import type { ClientCommand } from './commands-request.js';
 import { CommandsRequest } from './commands-request.js';
 import type { RoutingDependencies } from './dependencies.js';
 import type { ForwardedReply } from './forwarded.js';
 import { appendRequest, changeBytes, encodeRequest } from './forwarded.js';
 import type { Carrier } from './leader-request.js';
-import { LeaderRequest, UpdateRequest } from './leader-request.js';
+import { type LeaderRequest, UpdateRequest } from './leader-request.js';
 import { FRAME_BYTES_FULL, FRAME_REQUESTS_MAX, REQUESTS_IN_FLIGHT_MAX } from './limits.js';
 
 /** Starts the queue names of reads. No address name has such a character. */

@@ -1,8 +1,9 @@
 /** HOT PATH. Runs a request at this node: a get or a put as its coordinator, an update or commands as a job at the key's leader. */
 
-import { Job, KEY_BUSY, NOT_LEADER } from '../executor/job.js';
+import type { Job } from '../executor/job.js';
 import { CommandsJob, UpdateJob } from '../executor/jobs.js';
 import { OBJECT_ANSWERED_MAX } from '../executor/limits.js';
+import { KEY_BUSY, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { roleAt } from '../placement/placement.js';
 import { firstReachable } from '../placement/target.js';
@@ -10,7 +11,7 @@ import type { PlacementDependencies } from '../quorum/dependencies.js';
 import { GetOperation } from '../quorum/get.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { replicate } from '../quorum/replicate.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { newestKind } from '../version/encoded.js';
 import { LARGE } from '../version/kinds.js';

@@ -8,9 +8,9 @@
  */
 
 import type { CommandRequest } from '../collections/key-command.js';
+import type { Databases } from '../databases/databases.js';
 import type { QueuePosition } from '../executor/executor.js';
-import type { JobClient, WantedKey } from '../executor/job.js';
-import { eachOnce, Job } from '../executor/job.js';
+import type { Job, JobClient } from '../executor/job.js';
 import { CommandsJob, ProgramJob, UpdateJob } from '../executor/jobs.js';
 import type {
   ClientPut,
@@ -23,6 +23,9 @@ import type {
   WriteDone,
 } from '../executor/keys.js';
 import { TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from '../executor/limits.js';
+import type { WantedKey } from '../executor/locked-key.js';
+import { eachOnce } from '../executor/locked-key.js';
+import type { StrictKeys } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { GetOperation, type ReadDone, readAlone } from '../quorum/get.js';
@@ -42,11 +45,18 @@ import type { VersionVector } from '../version/object.js';
 import type { KeysExpected } from '../wire/messages.js';
 import { ClientChanges } from './client-changes.js';
 import { type ClientOrder, heldKey, heldKeys, ReadUnderWay } from './client-order.js';
-import type { SessionDependencies } from './dependencies.js';
+import type { RoutingDependencies } from './dependencies.js';
 import { ForwardOperation } from './forward.js';
 import type { ForwardedReply, GetOrPut } from './forwarded.js';
 import { LastWrites } from './last-writes.js';
+import type { RequestBatcher } from './request-batcher.js';
 import { StrictLine } from './strict-line.js';
+
+export interface SessionDependencies extends RoutingDependencies {
+  readonly batcher: RequestBatcher;
+  readonly strict: StrictKeys;
+  readonly databases: Pick<Databases, 'stored'>;
+}
 
 export class Session implements Keys, JobClient {
   uncommittedJobs = 0;

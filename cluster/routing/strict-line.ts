@@ -4,9 +4,9 @@
  */
 
 import type { CommandRequest } from '../collections/key-command.js';
-import type { WantedKey } from '../executor/job.js';
-import { LEADER_GONE } from '../executor/job.js';
 import type { CommandDone, Keys, ModifyDone, RunWithin, WriteDone } from '../executor/keys.js';
+import type { WantedKey } from '../executor/locked-key.js';
+import { LEADER_GONE } from '../executor/locked-key.js';
 import type { StrictKeys } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';

@@ -4,7 +4,7 @@ import type { Failure } from '../failure.js';
 import type { ReadDependencies } from '../quorum/dependencies.js';
 import { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
-import { Session } from '../routing/session.js';
+import type { Session } from '../routing/session.js';
 import { type VoterClass, voterClasses } from './electorate.js';
 import { isShown } from './is-shown.js';
 import {

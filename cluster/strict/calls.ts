@@ -10,16 +10,16 @@
  */
 
 import type { PeerSet } from '../peers.js';
+import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { askAnyway } from '../quorum/eligibility/relay.js';
 import type { NodeId } from '../ring/ring.js';
-import { areElsewhere, fetchAnswers } from '../routing/long-answers.js';
+import { areElsewhere, fetchAnswers, type LongAnswers } from '../routing/long-answers.js';
 import { FieldReader, FieldWriter, readable } from '../wire/byte-fields.js';
 import type { Peer } from '../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 import { FOLDER_STATE, type Folders } from './folders.js';
 import { CALL_TRIES_MAX, PIECE_BYTES, PIECES_KEPT_MS } from './limits.js';
 import { decode, type Question, type Questions } from './questions.js';
-import type { StrictNode } from './strict-node.js';
 import type { Voter } from './terms.js';
 
 export interface Reply<Answer> {
@@ -46,7 +46,9 @@ export class Calls {
   #isStopped = false;
 
   constructor(
-    private readonly node: Pick<StrictNode, 'hybridClock' | 'leads' | 'longAnswers' | 'world'>,
+    private readonly node: Pick<QuorumDependencies, 'hybridClock' | 'leads' | 'world'> & {
+      readonly longAnswers: LongAnswers;
+    },
     private readonly peers: PeerSet,
     private readonly self: NodeId,
     private readonly folders: Folders,

@@ -8,7 +8,7 @@
  * ```
  */
 
-import { LEADER_GONE } from '../executor/job.js';
+import { LEADER_GONE } from '../executor/locked-key.js';
 import type { StrictTransaction } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';

@@ -10,7 +10,7 @@ import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { highestCounter, newestKind } from '../version/encoded.js';
 import { LARGE } from '../version/kinds.js';
-import { Peer } from '../wire/peer.js';
+import type { Peer } from '../wire/peer.js';
 import type { Epochs, OwnEpoch } from './epochs.js';
 import { AGAIN_MS, MAJORITY_WAIT_MS, READS_A_STEP } from './limits.js';
 import { mergeRows } from './own-rows.js';

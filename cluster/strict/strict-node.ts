@@ -2,8 +2,9 @@
 
 import type { ExchangeNode } from '../anti-entropy/exchange-node.js';
 import type { Pause } from '../background/pause.js';
-import type { StrictBase } from '../core.js';
+import type { LargeCollections } from '../collections/large-collections.js';
 import type { Databases } from '../databases/databases.js';
+import type { LockTable } from '../executor/lock-table.js';
 import type { Failure } from '../failure.js';
 import type { Membership } from '../membership/membership.js';
 import type { PeerSet } from '../peers.js';
@@ -12,6 +13,8 @@ import { firstReachable } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
+import type { LongAnswers } from '../routing/long-answers.js';
+import type { Session } from '../routing/session.js';
 import type { Calls } from './calls.js';
 import type { StrictDisk } from './disk.js';
 import type { Folders } from './folders.js';
@@ -63,4 +66,14 @@ export function hasPrimaries(node: QuorumDependencies, place: StrictPlace, isThe
 
 export function noMajority(place: StrictPlace): Failure {
   return { code: 'Unavailable', reason: `no majority of the voters of partition ${partitionIn(place)} answers` };
+}
+
+/** What the implementation of strict keyspaces is built on. */
+export interface StrictBase {
+  readonly table: LockTable;
+  readonly large: LargeCollections;
+  readonly longAnswers: LongAnswers;
+  /** The locks of strict batches. */
+  grants(): { readonly hasGrants: boolean; unlock(owner: NodeId, id: number): void };
+  openSession(): Session;
 }

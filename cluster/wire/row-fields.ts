@@ -4,7 +4,7 @@ import { Address } from '../ring/address.js';
 import type { Slot } from '../ring/slots.js';
 import { partitionOf, SLOT_COUNT, slotsOf } from '../ring/slots.js';
 import { objectFault } from '../version/codec.js';
-import { FieldReader, FieldWriter, MalformedFields } from './byte-fields.js';
+import { type FieldReader, type FieldWriter, MalformedFields } from './byte-fields.js';
 
 export function writeAddress(
   writer: FieldWriter,

@@ -1,6 +1,6 @@
 /** `HSCAN`, `SSCAN` and `ZSCAN`. A scan gives every element that is there all the time, and can go on at any node. */
 
-import type { ScanStep } from '../../cluster/collections/key-command.js';
+import type { ScanStep } from '../../cluster/collections/data-type.js';
 import { NAME_CURSOR_MIN } from '../../cluster/collections/key-command.js';
 import { INVALID_CURSOR, parseCursor, parseScanOptions } from '../commands/arguments/scan-arguments.js';
 import type { ByName, ScanPage } from './by-name.js';

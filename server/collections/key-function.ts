@@ -3,7 +3,7 @@
 import { getHeapStatistics } from 'node:v8';
 import type { DataType } from '../../cluster/collections/data-type.js';
 import type { CommandSet, KeyCommand, KeyContext, Need, Work } from '../../cluster/collections/key-command.js';
-import { LiveValue } from '../../cluster/collections/live-value.js';
+import type { LiveValue } from '../../cluster/collections/live-value.js';
 import { TOO_MANY } from '../../cluster/collections/row-loader.js';
 import { binaryText } from '../../cluster/short-bytes.js';
 import { WRONG_TYPE } from '../../cluster/updates/held.js';

@@ -1,9 +1,9 @@
 /** What a key can hold, as the functions of commands see it. */
 
-import type { DataType, ElementChanges, Gap, KeyHeld } from '../../cluster/collections/data-type.js';
+import type { DataType, Gap, KeyHeld, ScanStep } from '../../cluster/collections/data-type.js';
 import { clockAfter } from '../../cluster/collections/data-type.js';
-import { ElementLog } from '../../cluster/collections/element-log.js';
-import type { ScanAsked, ScanStep, Work } from '../../cluster/collections/key-command.js';
+import type { ElementChanges, ElementLog } from '../../cluster/collections/element-log.js';
+import type { ScanAsked, Work } from '../../cluster/collections/key-command.js';
 import type { PackedElements } from '../../cluster/packed/packed-elements.js';
 import {
   type CollectionType,

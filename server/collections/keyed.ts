@@ -1,7 +1,7 @@
 /** Hashes and sets: elements with names. */
 
-import type { ElementChanges, Gap } from '../../cluster/collections/data-type.js';
-import type { ElementLog } from '../../cluster/collections/element-log.js';
+import type { Gap } from '../../cluster/collections/data-type.js';
+import type { ElementChanges, ElementLog } from '../../cluster/collections/element-log.js';
 import type { PackedElements } from '../../cluster/packed/packed-elements.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { added } from '../../cluster/version/sums.js';

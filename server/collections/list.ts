@@ -1,5 +1,5 @@
-import type { ElementChanges, Gap } from '../../cluster/collections/data-type.js';
-import type { ElementLog } from '../../cluster/collections/element-log.js';
+import type { Gap } from '../../cluster/collections/data-type.js';
+import type { ElementChanges, ElementLog } from '../../cluster/collections/element-log.js';
 import type { Work } from '../../cluster/collections/key-command.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { collectionType, type Open } from './key-type.js';

@@ -1,7 +1,7 @@
 /** Sorted sets: members in the order of their scores, then of their bytes. */
 
-import type { ElementChanges, Gap } from '../../cluster/collections/data-type.js';
-import type { ElementLog } from '../../cluster/collections/element-log.js';
+import type { Gap } from '../../cluster/collections/data-type.js';
+import type { ElementChanges, ElementLog } from '../../cluster/collections/element-log.js';
 import type { Work } from '../../cluster/collections/key-command.js';
 import { countFirst } from '../../cluster/count-first.js';
 import type { PackedElements } from '../../cluster/packed/packed-elements.js';

@@ -1,7 +1,7 @@
 /** Arrays: values at indexes of 64 bits, with holes between them, and a cursor (`array-names.ts`). */
 
-import type { ElementChanges, Gap } from '../../cluster/collections/data-type.js';
-import type { ElementLog } from '../../cluster/collections/element-log.js';
+import type { Gap } from '../../cluster/collections/data-type.js';
+import type { ElementChanges, ElementLog } from '../../cluster/collections/element-log.js';
 import { ARRAY_CURSOR, type Element } from '../../cluster/version/collection.js';
 import { indexBytes, indexOfName, nameOfIndex } from './array-names.js';
 import { InOrder } from './in-order.js';

@@ -9,7 +9,7 @@
  * So an entry that comes late, below the last id, is known as one that the group never had.
  */
 
-import type { ElementChanges } from '../../cluster/collections/data-type.js';
+import type { ElementChanges } from '../../cluster/collections/element-log.js';
 import { byName } from '../../cluster/collections/element-runs.js';
 import type { Work } from '../../cluster/collections/key-command.js';
 import { inParts } from '../../cluster/in-parts.js';

@@ -1,7 +1,7 @@
 /** Streams: entries in the order of their ids, and groups of consumers that read them. */
-import type { ElementChanges, Gap } from '../../cluster/collections/data-type.js';
+import type { Gap } from '../../cluster/collections/data-type.js';
 import { NotRead } from '../../cluster/collections/data-type.js';
-import type { ElementLog } from '../../cluster/collections/element-log.js';
+import type { ElementChanges, ElementLog } from '../../cluster/collections/element-log.js';
 import type { Work } from '../../cluster/collections/key-command.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { QUIET, TRIMMED } from './key-facts.js';

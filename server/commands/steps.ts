@@ -4,8 +4,8 @@
  */
 
 import type { Work } from '../../cluster/collections/key-command.js';
-import type { WantedKey } from '../../cluster/executor/job.js';
 import type { ClientPut, Keys } from '../../cluster/executor/keys.js';
+import type { WantedKey } from '../../cluster/executor/locked-key.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Clock } from '../../cluster/ports/clock.js';
 import { ofPart } from '../../cluster/quorum/outcome.js';

@@ -3,8 +3,8 @@
  * stood in `MULTI` alone. Other commands that write are one step anyway.
  */
 
-import type { WantedKey } from '../../cluster/executor/job.js';
 import { TRANSACTION_KEYS_MAX } from '../../cluster/executor/limits.js';
+import type { WantedKey } from '../../cluster/executor/locked-key.js';
 import type { Command } from '../catalogue/command-table.js';
 import { answersAtOnce, keyPositions } from '../catalogue/described-command.js';
 import { ReplySlot } from '../net/reply-line.js';

@@ -2,7 +2,6 @@
 
 import type { CommandRequest } from '../../cluster/collections/key-command.js';
 import { requestBytes } from '../../cluster/collections/key-command.js';
-import type { WantedKey } from '../../cluster/executor/job.js';
 import type {
   ClientPut,
   CommandDone,
@@ -14,6 +13,7 @@ import type {
   RunWithin,
   WriteDone,
 } from '../../cluster/executor/keys.js';
+import type { WantedKey } from '../../cluster/executor/locked-key.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { ReadDone } from '../../cluster/quorum/get.js';
 import type { Address } from '../../cluster/ring/address.js';

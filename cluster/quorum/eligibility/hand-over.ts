@@ -1,5 +1,5 @@
 import type { Timers } from '../../ports/timers.js';
-import { WritesInFlight } from '../writes-in-flight.js';
+import type { WritesInFlight } from '../writes-in-flight.js';
 import { HAND_OVER_MS, HAND_OVER_MS_MAX, HELD_MS } from './limits.js';
 
 /** What a node has in flight as the leader of keys. Keys are given by their address names. */

@@ -1,9 +1,8 @@
 import type { Placement } from '../../placement/placement.js';
 import type { Target } from '../../placement/target.js';
-import { Address } from '../../ring/address.js';
+import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
-import { Peer } from '../../wire/peer.js';
-import type { CaughtUpNodes, LeaderFencing } from '../dependencies.js';
+import type { Peer } from '../../wire/peer.js';
 
 /** Work that starts once this node may act as the leader of a key. */
 export interface LeaderWaiter {
@@ -34,4 +33,20 @@ export interface KnowsLeads extends CaughtUpNodes, LeaderFencing {
   look(): void;
   /** The local store fails: other nodes lead this node's keys for a while. */
   stepBack(): void;
+}
+
+/** Which nodes have caught up with the writes that they missed while they were down. */
+export interface CaughtUpNodes {
+  /** HOT PATH. Whether this node and all reachable nodes are caught up. A read that includes a primary then needs only R responses. */
+  readonly areAllWhole: boolean;
+  /**
+   * How many responses a read needs, besides R, to see every write acknowledged with W = `w`. It is 0 if one of `primaries`, which have
+   * responded, is caught up.
+   */
+  readersOf(primaries: readonly Target[], w: number): number;
+}
+
+export interface LeaderFencing {
+  /** A replica has rejected a write of this node as leader. It leads no key until all reachable nodes have confirmed who is eligible. */
+  wasRefused(): void;
 }

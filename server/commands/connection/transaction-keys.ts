@@ -1,4 +1,4 @@
-import type { WantedKey } from '../../../cluster/executor/job.js';
+import type { WantedKey } from '../../../cluster/executor/locked-key.js';
 import { type DescribedCommand, keyPositions } from '../../catalogue/described-command.js';
 import type { ClientConnection } from '../../net/connection.js';
 import type { WatchedKey } from '../../net/transaction.js';

@@ -1,7 +1,7 @@
 /** A script as an operation on several keys: which keys it is expected to need, how it runs on them, and what it has answered and published. */
 
-import type { WantedKey } from '../../../cluster/executor/job.js';
 import type { RunWithin } from '../../../cluster/executor/keys.js';
+import type { WantedKey } from '../../../cluster/executor/locked-key.js';
 import type { Failure } from '../../../cluster/failure.js';
 import { binaryText, bytesOfText } from '../../../cluster/short-bytes.js';
 import type { Command } from '../../catalogue/command-table.js';

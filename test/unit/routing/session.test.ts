@@ -1,6 +1,6 @@
 import test from 'ava';
-import type { WantedKey } from '../../../cluster/executor/job.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
+import type { WantedKey } from '../../../cluster/executor/locked-key.js';
 import { decodeRequest, encodeReply, type ForwardedReply } from '../../../cluster/routing/forwarded.js';
 import type { Change } from '../../../cluster/updates/change.js';
 import { decodeObject } from '../../../cluster/version/codec.js';
