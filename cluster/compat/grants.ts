@@ -152,7 +152,8 @@ export class Grants {
       this.#watch();
     } else if (grant === undefined) {
       this.unlock(owner, id);
-      return done(REVOKED);
+      done(REVOKED);
+      return;
     }
     const ownRows = rows.slice(0, own);
     const progressed = (progress: WriteProgress): void => {

@@ -81,13 +81,19 @@ export class Commit {
     for (const slot of batch.slots.values()) {
       const result = (batch.strict && batch.tidyStrict(slot)) ?? this.#encode(slot);
       if (result === 'slow') slow.push(slot);
-      else if (result !== undefined) return this.#abort(result);
+      else if (result !== undefined) {
+        this.#abort(result);
+        return;
+      }
     }
     // A leader without disk space keeps its locks while the other replicas store the rows.
     const lacksRoom =
       quorum.replica.isDiskShort && [...batch.slots.values()].some(({ address }) => placementOf(quorum, address).n > 1);
     if (lacksRoom) batch.involveOthers();
-    if (slow.length === 0 && batch.remote === undefined && batch.isFresh) return this.#writeLocally();
+    if (slow.length === 0 && batch.remote === undefined && batch.isFresh) {
+      this.#writeLocally();
+      return;
+    }
     batch.outlastTick();
     void this.#finish(slow);
   }
@@ -129,7 +135,10 @@ export class Commit {
     const isBulk = this.#isSeparable && rows.length >= this.#jobCount * LOT_ROWS_MIN;
     const alone = isBulk ? undefined : durabilityAlone(around.quorum, this.#batch.slots.values());
     const refusal = this.#refusal(!this.#isSeparable && alone === undefined);
-    if (refusal !== undefined || rows.length === 0) return this.#abort(refusal);
+    if (refusal !== undefined || rows.length === 0) {
+      this.#abort(refusal);
+      return;
+    }
     const quiet = [...this.#dirty.keys()].every(({ manyRows }) => manyRows?.changed.size === 0);
     const stored = (): void => {
       this.#checkIn(quiet);

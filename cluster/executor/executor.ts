@@ -104,7 +104,10 @@ export class Executor {
 
   /** Queues a single-key job. It ends with `NOT_LEADER` unless this node leads the key. */
   submit(job: Job, { name }: Address): void {
-    if (job.notAfterUs !== NEVER_US && this.#around.table.isBusy(name)) return job.end(KEY_BUSY);
+    if (job.notAfterUs !== NEVER_US && this.#around.table.isBusy(name)) {
+      job.end(KEY_BUSY);
+      return;
+    }
     this.#around.quorum.counters.coordinated_modifies++;
     const queue = this.#keyQueues.get(name);
     if (queue !== undefined) queue.waiting.push(job);

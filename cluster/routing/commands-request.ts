@@ -70,7 +70,10 @@ export class CommandsRequest extends LeaderRequest {
   }
 
   protected override runHere(): void {
-    if (this.again) return super.runHere();
+    if (this.again) {
+      super.runHere();
+      return;
+    }
     const requests = this.#commands.map(({ request }) => request);
     const job = new CommandsJob(this.address, requests, (failure, answers) => {
       this.#answers = answers;
@@ -105,7 +108,8 @@ export class CommandsRequest extends LeaderRequest {
   /** Reads do not share the fate of a failed write. They are sent again. */
   #answer(failure: Failure | undefined, answers: readonly Buffer[]): void {
     if (failure?.code !== 'OutcomeUnknown' && failure?.code !== 'WriteQuorumNotMet')
-      return this.#tell(this.#commands, failure, answers);
+      this.#tell(this.#commands, failure, answers);
+    return;
     const reads = this.#commands.filter(({ onlyReads }) => onlyReads);
     for (const command of this.#commands) if (!command.onlyReads) command.answered(failure, undefined);
     if (reads.length > 0 && this.#resends(reads)) return;

@@ -80,20 +80,30 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
     const { quorum } = node;
     const { address, kind } = request;
     const fault = boundsFault(request, node.valueBytesMax);
-    if (fault !== undefined) return this.#refuse(from, requestId, fault);
+    if (fault !== undefined) {
+      this.#refuse(from, requestId, fault);
+      return;
+    }
     if (isLate && kind !== 'get') {
       quorum.counters.late_forwards++;
-      return from.decline(requestId);
+      from.decline(requestId);
+      return;
     }
     const answer = (reply: ForwardedReply): void => {
-      if (reply.failure === NOT_LEADER) return from.decline(requestId);
+      if (reply.failure === NOT_LEADER) {
+        from.decline(requestId);
+        return;
+      }
       const failure = kind === 'modify' && reply.failure && onTheWire(reply.failure, quorum.keyspaces.ofRow(address).w);
       from.replyForward(requestId, encodeReply(failure ? bareReply(failure) : reply, REPLY_MEMORY));
     };
-    if (node.strict.covers(address)) return answer(bareReply(IS_STRICT));
+    if (node.strict.covers(address)) {
+      answer(bareReply(IS_STRICT));
+      return;
+    }
     // Otherwise the two nodes disagree about the ring or about who is reachable, and the sender tries again.
-    if (!(kind === 'modify' ? isLeader(quorum, address) : acceptsForwarded(quorum, address)))
-      return from.decline(requestId);
+    if (!(kind === 'modify' ? isLeader(quorum, address) : acceptsForwarded(quorum, address))) from.decline(requestId);
+    return;
     quorum.counters.forwarded_here++;
     if (kind === 'modify') runAtLeader(node, request, answer, notAfterUs);
     else coordinate(node, request, answer, notAfterUs);

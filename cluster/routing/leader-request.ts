@@ -85,11 +85,15 @@ export abstract class LeaderRequest implements Modification, ReplyHandler {
       return;
     }
     this.asked ||= quorum.hybridClock.next();
-    if (isHere) return this.runHere();
+    if (isHere) {
+      this.runHere();
+      return;
+    }
     this.#count();
     const via = leader && quorum.leads.via(leader.id);
     if (leader?.peer === undefined || !(isReachable(leader) || via !== undefined)) {
-      return this.#later(leader === undefined || unreachableQuorum(quorum, address) ? HOPELESS_MS : LEADER_WAIT_MS_MAX);
+      this.#later(leader === undefined || unreachableQuorum(quorum, address) ? HOPELESS_MS : LEADER_WAIT_MS_MAX);
+      return;
     }
     quorum.counters.forwarded++;
     if (!isPrimary(quorum, address)) sendAhead(quorum, address, leader.peer);
@@ -125,7 +129,8 @@ export abstract class LeaderRequest implements Modification, ReplyHandler {
     } catch (error) {
       if (!(error instanceof MalformedFields)) throw error;
       quorum.world.log.error({ peer: peer.id, reason: error.message }, 'a forwarded request was answered badly');
-      return this.#fail({ code: 'OutcomeUnknown', reason: `the coordinator's answer was malformed: ${error.message}` });
+      this.#fail({ code: 'OutcomeUnknown', reason: `the coordinator's answer was malformed: ${error.message}` });
+      return;
     }
     const { object } = reply;
     if (object !== undefined) {
@@ -140,8 +145,14 @@ export abstract class LeaderRequest implements Modification, ReplyHandler {
   }
 
   failed(peer: Peer, reason: 'unreachable' | 'timeout' | 'refused'): void {
-    if (reason === 'refused') return this.#later(LEADER_WAIT_MS_MAX);
-    if (this.onlyReads) return this.#retry(false);
+    if (reason === 'refused') {
+      this.#later(LEADER_WAIT_MS_MAX);
+      return;
+    }
+    if (this.onlyReads) {
+      this.#retry(false);
+      return;
+    }
     this.#failure = { code: 'OutcomeUnknown', reason: `the coordinator became unreachable (${reason})` };
     const { forwarding, quorum } = this.carrier.node;
     // Until then the other node may still start it, and write an old value over newer ones.
@@ -181,7 +192,10 @@ export abstract class LeaderRequest implements Modification, ReplyHandler {
   }
 
   #retry(mayHaveRun: boolean): void {
-    if (++this.#runs >= RUNS_MAX) return this.#giveUp();
+    if (++this.#runs >= RUNS_MAX) {
+      this.#giveUp();
+      return;
+    }
     this.again ||= mayHaveRun && !this.onlyReads;
     this.carrier.node.quorum.counters.run_again++;
     this.start();

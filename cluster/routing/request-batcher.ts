@@ -76,8 +76,8 @@ export class RequestBatcher implements Carrier {
 
   carry(request: LeaderRequest, leader: Peer, via: Peer | undefined): void {
     const { routes, world } = this.node.quorum;
-    if (via !== undefined || changeBytes(request.change) >= FRAME_BYTES_FULL)
-      return this.#sendAlone(request, leader, via);
+    if (via !== undefined || changeBytes(request.change) >= FRAME_BYTES_FULL) this.#sendAlone(request, leader, via);
+    return;
     const hasRoom = ({ leader: to, requests, writer }: Frame): boolean =>
       to === leader && requests.length < FRAME_REQUESTS_MAX && writer.length < FRAME_BYTES_FULL;
     let frame = this.#frames.find(hasRoom);
@@ -96,7 +96,10 @@ export class RequestBatcher implements Carrier {
     const { routes, world } = this.node.quorum;
     request.sentUs = world.clock.monotonicUs();
     const body = encodeRequest(request, routes.partitionCount, this.#stamp(request.sentUs));
-    if (via === undefined) return leader.forward(request, body);
+    if (via === undefined) {
+      leader.forward(request, body);
+      return;
+    }
     void forwardThrough(via, leader.id, body).then((reply) => {
       if (typeof reply === 'string') request.failed(leader, reply);
       else request.forwardReplied(leader, reply);

@@ -35,7 +35,10 @@ export function coordinate(node: RoutingDependencies, request: GetOrPut, answer:
   const done = (_state: undefined, failure: Failure | undefined, object: ObjectBytes | undefined): void => {
     answer({ failure, applied: failure === undefined, previous: undefined, object });
   };
-  if (request.kind === 'get') return new GetOperation(quorum, address, undefined, done).start();
+  if (request.kind === 'get') {
+    new GetOperation(quorum, address, undefined, done).start();
+    return;
+  }
   // The write must get a higher counter than the moment at which it was requested.
   quorum.hybridClock.observe(request.asked);
   if (table.waits(address, () => coordinate(node, request, answer, notAfterUs))) return;

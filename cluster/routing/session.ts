@@ -392,12 +392,18 @@ export class Session implements Keys, JobClient {
     job.keys = eachOnce(job.keys);
     release = () => order.turnEnded(held);
     // Later jobs cannot queue behind a paused one, so they wait for its end.
-    if (ran === 'paused') return order.turnBegins(held, undefined);
+    if (ran === 'paused') {
+      order.turnBegins(held, undefined);
+      return;
+    }
     const submit = (after: QueuePosition | undefined): void =>
       order.turnBegins(held, executor.submitProgram(job, after));
     const unloaded = isStrict ? [] : job.keys.filter(({ address }) => this.#mayWaitUnsent(address));
     const place = unloaded.length > 0 ? undefined : order.placeAfter(held);
-    if (place !== undefined) return submit(place === 'anywhere' ? undefined : place);
+    if (place !== undefined) {
+      submit(place === 'anywhere' ? undefined : place);
+      return;
+    }
     void order.holdAll(held).then(async () => {
       await Promise.all(unloaded.map(({ address }) => this.#loaded(address)));
       submit(undefined);

@@ -96,7 +96,10 @@ function runAtLeader(
 
 function reply(server: Server, slot: ReplySlot, failure: Failure | undefined, answer: Buffer | undefined): void {
   if (refusesFailure(server, slot, failure) || answer === undefined) return;
-  if (answer[0] === ERROR) return refuse(server, slot, answer.toString('latin1', 1, answer.length - 2), 'latin1');
+  if (answer[0] === ERROR) {
+    refuse(server, slot, answer.toString('latin1', 1, answer.length - 2), 'latin1');
+    return;
+  }
   slot.out.raw(answer);
   slot.complete();
 }

@@ -95,7 +95,7 @@ test.serial('what a transaction has deleted does not show when the key is long a
 test.serial('a collection that is longer than a message is renamed, also in place of another', async (t) => {
   t.timeout(TIMEOUT_MS);
   const value = 'x'.repeat(ASKED_BYTES / 3);
-  const count = Math.ceil(TAKEN_BYTES_MAX / value.length) + 1;
+  const count = Math.ceil((16 * 2 ** 20) / value.length) + 1;
   for (let at = 0; at < count; at++) await near.hset('{t}wide', `${at}`, value);
   t.is(await far.rename('{t}wide', '{t}hash'), 'OK');
   t.deepEqual(
