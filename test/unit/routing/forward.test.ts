@@ -3,7 +3,6 @@ import { decodeRequest, encodeReply, type ForwardedRequest } from '../../../clus
 import { HOPELESS_MS, LEADER_CHECK_MS, RUNS_MAX } from '../../../cluster/routing/limits.js';
 import type { Change } from '../../../cluster/updates/change.js';
 import { encodeCounter } from '../../../cluster/version/counter.js';
-import { clockEntries } from '../../../cluster/version/encoded.js';
 import { COUNTER } from '../../../cluster/version/kinds.js';
 import { addressAt } from '../address-at.js';
 import { PARTITIONS } from '../replica/opened-replica.js';
@@ -193,6 +192,7 @@ test('without a reachable primary the first reachable fallback coordinates, here
   client.get('k');
   t.deepEqual(client.last().values, ['v']);
   client.modify('k', DELETE);
+  await scripted.advance(0);
   t.like(client.last(), { failure: undefined, applied: true });
   t.deepEqual(orders(scripted), [[], [], []]);
 });
@@ -278,8 +278,10 @@ test('a change that the first primary declines is asked of it again, and coordin
   await scripted.advance(LEADER_CHECK_MS);
   t.deepEqual(client.ended(), []);
   for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
   t.like(client.outcomes[0], { name: 'modify k', failure: undefined, applied: false });
   for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
   t.deepEqual(client.ended(), ['modify k', 'held back']);
 });
 
@@ -377,29 +379,4 @@ test('a put of a counter is forwarded with its kind', async (t) => {
   scripted.core.openSession().put(address, undefined, written, undefined, () => undefined);
   const [sent] = scripted.peer(2).forwards;
   t.like(decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS), { written });
-});
-
-test('a primary says what it has seen of a key that another changes, and writes the result to the replicas', async (t) => {
-  const scripted = await ScriptedNode.open();
-  scripted.hold('k', OBJECT, SLOT_OF_PEER);
-  const client = scripted.openClient(SLOT_OF_PEER);
-  client.modify('k', DELETE);
-  await scripted.advance(0);
-  const [sent] = scripted.peer(0).forwards;
-  t.like(decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS), { seen: clockEntries(OBJECT) });
-  const deleted = objectWith({ actor: actorNamed('a'), counter: 6, tombstone: true });
-  sent?.reply(encodeReply({ ...NOTHING, applied: true, object: deleted }));
-  t.deepEqual(scripted.heldValues('k', SLOT_OF_PEER), ['†']);
-  t.deepEqual(orders(scripted), [['forward'], ['put']]);
-  t.like(client.last(), { failure: undefined, applied: true });
-});
-
-test('a change that the other replicas do not take may have taken effect all the same, and says so', async (t) => {
-  const scripted = await ScriptedNode.open({ keyspace: { w: 3, sloppy: false } });
-  const client = scripted.openClient(SLOT_OF_PEER);
-  client.modify('k', DELETE);
-  await scripted.advance(0);
-  scripted.peer(1).turn(false);
-  scripted.peer(0).forwards[0]?.reply(encodeReply({ ...NOTHING, applied: true, object: OBJECT }));
-  t.deepEqual(client.last().failure, { code: 'WriteQuorumNotMet', answered: 1, needed: 3, attempted: true });
 });

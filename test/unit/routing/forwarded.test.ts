@@ -21,7 +21,7 @@ import {
   setBitChange,
   setRangeChange,
 } from '../../../cluster/updates/string-operations.js';
-import { CLOCK_ENTRY_BYTES, encodeClock, encodeObject, objectFault } from '../../../cluster/version/codec.js';
+import { CLOCK_ENTRY_BYTES, encodeObject, objectFault } from '../../../cluster/version/codec.js';
 import type { VersionedObject } from '../../../cluster/version/object.js';
 import { FieldWriter, MalformedFields } from '../../../cluster/wire/byte-fields.js';
 import { byMode } from '../../run-mode.js';
@@ -68,16 +68,12 @@ const anyChange: fc.Arbitrary<Change> = fc.oneof(
 );
 // What the client is told matters to a change that runs again only.
 const anyAsked = fc.oneof(fc.constant(0), fc.maxSafeNat());
-const anySeen = fc.option(
-  anyClock.map((clock) => encodeClock(clock).subarray(1)),
-  { nil: undefined },
-);
-const anyModification = fc.tuple(anyChange, anyAsked, fc.boolean(), anySeen).map(([change, asked, again, seen]) => {
-  if (change.kind !== 'set') return { kind: 'modify' as const, change, asked, again, ...(seen && { seen }) };
+const anyModification = fc.tuple(anyChange, anyAsked, fc.boolean()).map(([change, asked, again]) => {
+  if (change.kind !== 'set') return { kind: 'modify' as const, change, asked, again };
   const answersPrevious = again && change.answersPrevious;
   const expiryMs = change.keepExpiry ? 0 : change.expiryMs;
   const sent: Change = { ...change, answersPrevious, expiryMs };
-  return { kind: 'modify' as const, change: sent, asked, again, ...(seen && { seen }) };
+  return { kind: 'modify' as const, change: sent, asked, again };
 });
 const anyAddress = fc
   .tuple(fc.nat(PARTITIONS - 1), fc.nat(255), anyValue)

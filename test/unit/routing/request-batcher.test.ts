@@ -11,7 +11,7 @@ import { siblingsOffset, siblingValue } from '../../../cluster/version/encoded.j
 import { COUNTER } from '../../../cluster/version/kinds.js';
 import type { FakePeer } from '../fake-peer.js';
 import { PARTITIONS } from '../replica/opened-replica.js';
-import { actorNamed, counterAt, RUN_AGAIN_MS, ScriptedNode, SLOT_OF_OWN, SLOT_OF_PEER } from '../scripted-node.js';
+import { actorNamed, counterAt, RUN_AGAIN_MS, ScriptedNode, SLOT_OF_PEER } from '../scripted-node.js';
 
 const ELSEWHERE = actorNamed('a');
 const ONE: Change = { kind: 'increment', by: { units: 1n, scale: 0 }, isFloat: false };
@@ -28,80 +28,18 @@ function shown(object: ObjectBytes | null | undefined): string | undefined {
   return object ? siblingValue(object, siblingsOffset(object)).toString() : undefined;
 }
 
-/** A node that holds the counters `a`, `b` and `c`, which stand at 5, and has added to each of them before. */
-async function open(slot: Slot = SLOT_OF_OWN) {
+/** A node that holds the counters `a`, `b` and `c`, which stand at 4. */
+async function open(slot: Slot) {
   const scripted = await ScriptedNode.open();
   const epoch = counterAt(scripted.world, -1_000);
   const client = scripted.openClient(slot);
   for (const key of ['a', 'b', 'c']) scripted.hold(key, counterObject(epoch, 4n), slot);
-  if (slot === SLOT_OF_OWN) {
-    for (const key of ['a', 'b', 'c']) client.modify(key, ONE);
-    await scripted.advance(0);
-    for (const peer of scripted.peers) peer.groups.pop()?.reply();
-    scripted
-      .peer(0)
-      .queries.pop()
-      ?.reply(Buffer.of(1, 1, 1));
-  }
-  for (const peer of scripted.peers) {
-    peer.order.length = 0;
-    peer.gets.length = 0;
-  }
-  client.outcomes.length = 0;
   return { scripted, epoch, client };
 }
 
 function answers(client: Awaited<ReturnType<typeof open>>['client']): string[] {
   return client.outcomes.map(({ name, failure, previous }) => `${name} ${failure?.code ?? previous}`);
 }
-
-test('increments of one turn at their lead are one question and one write, and are answered when both are', async (t) => {
-  const { scripted, client } = await open();
-  client.modify('a', ONE);
-  client.modify('b', ONE);
-  await scripted.advance(0);
-  t.deepEqual(
-    scripted.peers.map(({ order }) => order),
-    [['query', 'together'], ['together']],
-  );
-  scripted.peer(1).groups[0]?.reply();
-  t.deepEqual(answers(client), []);
-  scripted.peer(0).queries[0]?.reply(Buffer.of(1, 1));
-  t.deepEqual(answers(client), ['modify a 6', 'modify b 6']);
-  t.is(shown(scripted.held('a')), '6');
-});
-
-test('an increment of which the other replica had another version reads the replicas, and is made anew', async (t) => {
-  const { scripted, epoch, client } = await open();
-  client.modify('a', ONE);
-  client.modify('b', ONE);
-  await scripted.advance(0);
-  for (const peer of scripted.peers) peer.groups[0]?.reply();
-  scripted.peer(0).queries[0]?.reply(Buffer.of(1, 0));
-  t.deepEqual(answers(client), ['modify a 6']);
-  const [get] = scripted.peers.flatMap(({ gets }) => gets);
-  t.is(get?.key, 'b');
-  // Written since by somebody who had seen neither.
-  get?.reply(counterObject(epoch + 500, 70n, counterAt(scripted.world, 5)));
-  for (const peer of scripted.peers) for (const put of peer.puts) if (!put.isAnswered) put.reply();
-  t.is(client.outcomes.length, 2);
-  t.is(client.last().failure, undefined);
-});
-
-test('while an increment may be taken back the next change of its key waits', async (t) => {
-  const { scripted, client } = await open();
-  client.modify('a', ONE);
-  client.modify('b', ONE);
-  await scripted.advance(0);
-  const next = scripted.openClient();
-  next.modify('a', ONE);
-  await scripted.advance(0);
-  for (const peer of scripted.peers) peer.groups[0]?.reply();
-  t.is(shown(scripted.held('a')), '6');
-  scripted.peer(0).queries[0]?.reply(Buffer.of(1, 1));
-  await scripted.advance(0);
-  t.is(shown(scripted.held('a')), '7');
-});
 
 function askedOf({ forwards }: FakePeer): string[] {
   return forwards.map(({ body }) => {
@@ -111,12 +49,11 @@ function askedOf({ forwards }: FakePeer): string[] {
   });
 }
 
-/** The reply of a lead that has left the new object to the node that has asked. */
-function left(object: ObjectBytes): Buffer {
+function replyWith(object: ObjectBytes): Buffer {
   return encodeReply({ failure: undefined, applied: true, previous: Buffer.from(shown(object) ?? ''), object });
 }
 
-test('changes of all clients with another lead are one frame, and what comes of them is one write to the others', async (t) => {
+test('changes of all clients with another lead are one frame, and each is answered by itself', async (t) => {
   const { scripted, epoch, client } = await open(SLOT_OF_PEER);
   client.modify('a', ONE);
   scripted.openClient(SLOT_OF_PEER).modify('b', appendChange(Buffer.from('x'), 100));
@@ -125,16 +62,12 @@ test('changes of all clients with another lead are one frame, and what comes of 
   const [lead, other] = scripted.peers;
   t.deepEqual([lead.order, other.order], [['forward'], []]);
   t.deepEqual(askedOf(lead), ['increment a', 'operate b', 'increment c']);
-  lead.forwards[0].reply(left(counterObject(epoch, 6n, epoch + 9)));
-  lead.forwards[2].reply(left(counterObject(epoch, 8n, epoch + 9)));
+  lead.forwards[0].reply(replyWith(counterObject(epoch, 6n, epoch + 9)));
+  lead.forwards[2].reply(replyWith(counterObject(epoch, 8n, epoch + 9)));
   // They do not wait for the reply that is missing.
   await scripted.advance(0);
   t.deepEqual(answers(client), ['modify a 6', 'modify c 8']);
-  t.deepEqual([lead.order, other.order], [['forward'], ['together']]);
-  t.deepEqual(
-    other.groups[0].rows.addresses.map(({ key }) => key),
-    ['a', 'c'],
-  );
+  t.deepEqual([lead.order, other.order], [['forward'], []]);
   t.is(shown(scripted.held('c', SLOT_OF_PEER)), '8');
 });
 
@@ -144,8 +77,8 @@ test('of two results of one key the later one is written, in whatever order they
   scripted.openClient(SLOT_OF_PEER).modify('a', ONE);
   await scripted.advance(0);
   const [first, second] = scripted.peer(0).forwards;
-  second.reply(left(counterObject(epoch, 6n, epoch + 10)));
-  first.reply(left(counterObject(epoch, 5n, epoch + 9)));
+  second.reply(replyWith(counterObject(epoch, 6n, epoch + 10)));
+  first.reply(replyWith(counterObject(epoch, 5n, epoch + 9)));
   t.deepEqual(answers(client), ['modify a 5']);
   t.is(shown(scripted.held('a', SLOT_OF_PEER)), '6');
 });
@@ -162,6 +95,7 @@ test('if the lead goes away, the next one is told that they may have run, once t
   t.deepEqual(other.order, []);
   await scripted.advance(RUN_AGAIN_MS);
   for (const get of other.gets) get.reply(undefined);
+  await scripted.advance(0);
   t.deepEqual(answers(client), ['modify a OutcomeUnknown', 'modify b OutcomeUnknown']);
   t.is(shown(scripted.held('a', SLOT_OF_PEER)), '4');
   t.is(scripted.node.writes.bytes, 0);

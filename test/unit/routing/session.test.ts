@@ -76,13 +76,17 @@ test('what comes after a change of the same key waits for it, and sees it; other
   const [first, second] = scripted.peers;
   t.deepEqual([first?.gets.length, second?.gets.length], [1, 1], 'the change and the other key are read');
   second?.gets[0]?.replySame();
+  await scripted.advance(0);
   t.deepEqual(client.ended(), ['other']);
   first?.gets[0]?.replySame();
+  await scripted.advance(0);
   t.deepEqual(first?.order, ['get', 'put']);
   first?.puts[0]?.reply();
+  await scripted.advance(0);
   t.deepEqual(client.ended(), ['other', 'change']);
   t.deepEqual(scripted.heldValues('k'), ['changed']);
   for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
   t.deepEqual(client.ended(), ['other', 'change', 'get']);
   t.deepEqual(client.last().values, ['changed']);
   t.deepEqual(scripted.heldValues('k'), ['put']);
@@ -142,6 +146,7 @@ test('a client is told of a change before what waited for it goes on', async (t)
   scripted.hold('k', FOREIGN);
   const client = scripted.openClient();
   client.modify('k', SET, 'change');
+  await scripted.advance(0);
   t.deepEqual(client.ended(), ['change']);
 
   const cold = await ScriptedNode.open({ nodes: 1, disk: await diskWith('k'), cold: true });
@@ -272,6 +277,7 @@ test('increments that the key does not allow together are done one by one, befor
   await scripted.advance(0);
   end();
   await turn;
+  await scripted.advance(0);
   t.deepEqual(
     client.outcomes.slice(1).map(({ name, previous, failure }) => [name, previous ?? failure?.code]),
     [
@@ -427,12 +433,16 @@ test('an operation that is asked for while a waiting one is let go queues up beh
 test('a session that is gone leaves nothing waiting', async (t) => {
   const scripted = await ScriptedNode.open();
   scripted.openClient(SLOT_OF_OWN).modify('k', SET);
+  await scripted.advance(0);
   // Nobody listens any more; another client's change must come to its turn all the same.
   scripted.peer(0).gets[0]?.fail('timeout');
   scripted.peer(1).gets[0]?.fail('timeout');
+  await scripted.advance(0);
   const other = scripted.openClient(SLOT_OF_OWN);
   other.modify('k', SET);
+  await scripted.advance(0);
   scripted.peer(0).gets[1]?.replySame();
+  await scripted.advance(0);
   t.like(other.last(), { failure: undefined, applied: false });
 });
 

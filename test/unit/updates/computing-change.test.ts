@@ -18,8 +18,9 @@ import {
 const APPEND = appendChange(Buffer.from('!'), 100);
 const HELD = objectWith({ actor: actorNamed('a'), counter: 5, value: 'held' });
 
-function replyToGets(scripted: ScriptedNode): void {
+async function replyToGets(scripted: ScriptedNode): Promise<void> {
   for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
 }
 
 test('changes of one key that come at once are done one after the other', async (t) => {
@@ -27,8 +28,9 @@ test('changes of one key that come at once are done one after the other', async 
   scripted.hold('k', HELD);
   const clients = [scripted.openClient(), scripted.openClient(), scripted.openClient()];
   for (const client of clients) client.modify('k', APPEND);
-  for (const _ of clients) replyToGets(scripted);
+  for (const _ of clients) await replyToGets(scripted);
   for (const peer of scripted.peers) for (const sent of peer.puts) sent.reply();
+  await scripted.advance(0);
   t.deepEqual(
     clients.map((client) => client.last().previous),
     ['5', '6', '7'],
@@ -62,7 +64,7 @@ for (const [name, change] of Object.entries({ APPEND, GETDEL: GETDEL_CHANGE })) 
     scripted.peer(0).up = false;
     scripted.peer(0).forwards[0]?.fail('timeout');
     await scripted.advance(RUN_AGAIN_MS);
-    replyToGets(scripted);
+    await replyToGets(scripted);
     t.is(client.last().failure?.code, 'OutcomeUnknown');
     t.deepEqual(scripted.heldValues('k', SLOT_OF_PEER), ['held']);
     for (const peer of scripted.peers) t.is(peer.puts.length, 0);
@@ -77,8 +79,9 @@ for (const [name, change] of Object.entries({ APPEND, GETDEL: GETDEL_CHANGE })) 
     scripted.peer(0).forwards[0]?.fail('refused');
     scripted.peer(0).up = false;
     await scripted.advance(LEADER_CHECK_MS);
-    replyToGets(scripted);
+    await replyToGets(scripted);
     for (const peer of scripted.peers) for (const sent of peer.puts) sent.reply();
+    await scripted.advance(0);
     t.like(client.last(), { failure: undefined, applied: true, previous: name === 'APPEND' ? '5' : 'held' });
     t.deepEqual(scripted.heldValues('k', SLOT_OF_PEER), name === 'APPEND' ? ['held!'] : ['†']);
   });
@@ -105,7 +108,7 @@ test('what is not allowed for its length is refused with a reason, and nothing i
   scripted.hold('k', HELD);
   const client = scripted.openClient();
   client.modify('k', appendChange(Buffer.from('!'), 4));
-  replyToGets(scripted);
+  await replyToGets(scripted);
   const reason = 'value would be 5 bytes long; at most 4 are allowed';
   t.deepEqual(client.last().failure, { code: 'NotApplicable', reason });
   t.deepEqual(scripted.heldValues('k'), ['held']);

@@ -5,8 +5,8 @@ import { decodeHead, encodeHead, headFault, type LargeHead } from '../../../clus
 
 const [A, B] = ['0011223344556677', '8899aabbccddeeff'] as ActorId[];
 const HIDDEN = new Map([
-  [B, 0x0102],
   [A, 5],
+  [B, 0x0102],
 ]);
 const HIDDEN_HEX = '02 0011223344556677 0500000000000000 8899aabbccddeeff 0201000000000000';
 const GROWN_FROM = new Map([[A, 0x060504030201]]);
@@ -30,6 +30,11 @@ for (const [name, header, hex] of CASES) {
     t.is(headFault(bytesOf(hex)), undefined);
   });
 }
+
+test('the entries of a clock are ordered by actor', (t) => {
+  const header = encodeHead({ type: 'zset', hidden: new Map([...HIDDEN].reverse()), grownFrom: new Map() });
+  t.deepEqual(header, bytesOf(`00 02 ${HIDDEN_HEX}`));
+});
 
 test('the second clock is left out if the first covers it', (t) => {
   const header = encodeHead({ type: 'stream', hidden: HIDDEN, grownFrom: new Map([[A, 5]]) });
