@@ -76,8 +76,10 @@ export class RequestBatcher implements Carrier {
 
   carry(request: LeaderRequest, leader: Peer, via: Peer | undefined): void {
     const { routes, world } = this.node.quorum;
-    if (via !== undefined || changeBytes(request.change) >= FRAME_BYTES_FULL) this.#sendAlone(request, leader, via);
-    return;
+    if (via !== undefined || changeBytes(request.change) >= FRAME_BYTES_FULL) {
+      this.#sendAlone(request, leader, via);
+      return;
+    }
     const hasRoom = ({ leader: to, requests, writer }: Frame): boolean =>
       to === leader && requests.length < FRAME_REQUESTS_MAX && writer.length < FRAME_BYTES_FULL;
     let frame = this.#frames.find(hasRoom);
