@@ -107,9 +107,10 @@ export class CommandsRequest extends LeaderRequest {
 
   /** Reads do not share the fate of a failed write. They are sent again. */
   #answer(failure: Failure | undefined, answers: readonly Buffer[]): void {
-    if (failure?.code !== 'OutcomeUnknown' && failure?.code !== 'WriteQuorumNotMet')
+    if (failure?.code !== 'OutcomeUnknown' && failure?.code !== 'WriteQuorumNotMet') {
       this.#tell(this.#commands, failure, answers);
-    return;
+      return;
+    }
     const reads = this.#commands.filter(({ onlyReads }) => onlyReads);
     for (const command of this.#commands) if (!command.onlyReads) command.answered(failure, undefined);
     if (reads.length > 0 && this.#resends(reads)) return;

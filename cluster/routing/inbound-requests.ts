@@ -102,8 +102,10 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
       return;
     }
     // Otherwise the two nodes disagree about the ring or about who is reachable, and the sender tries again.
-    if (!(kind === 'modify' ? isLeader(quorum, address) : acceptsForwarded(quorum, address))) from.decline(requestId);
-    return;
+    if (!(kind === 'modify' ? isLeader(quorum, address) : acceptsForwarded(quorum, address))) {
+      from.decline(requestId);
+      return;
+    }
     quorum.counters.forwarded_here++;
     if (kind === 'modify') runAtLeader(node, request, answer, notAfterUs);
     else coordinate(node, request, answer, notAfterUs);
