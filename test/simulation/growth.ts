@@ -2,6 +2,7 @@
  * Two sides of a network partition change collections of every type, which may grow past the size of one row and shrink again. After the
  * partition has ended, every node must show every acknowledged write. Only a removal may be undone, and only if both sides grew the collection.
  */
+import { mayHaveRows } from '../../cluster/collections/key-held.js';
 import { COLLECTION_COMMANDS, type CollectionCommands } from './growth-commands.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';
@@ -43,6 +44,8 @@ interface Model {
   readonly key: string;
   readonly commands: CollectionCommands;
   readonly initial: ReadonlyMap<string, string>;
+  /** Whether it had many rows before the partition. */
+  readonly wasLarge: boolean;
   readonly sides: readonly Side[];
   /** The sum of all increments, for the types that have them. */
   sum: number;
@@ -52,21 +55,19 @@ const COUNTER = 'counter';
 
 export async function simulateGrowth({ seed, rowElementsMax }: GrowthRun): Promise<GrowthResult> {
   const story = await Story.begin(undefined, 4, { smallElementsMax: rowElementsMax });
-  return new GrowthSimulation(story, new Prng(seed), rowElementsMax).run();
+  return new GrowthSimulation(story, new Prng(seed)).run();
 }
 
 class GrowthSimulation {
   readonly #story: Story;
   readonly #random: Prng;
-  readonly #rowElementsMax: number;
   readonly #rejections: string[] = [];
   #acknowledged = 0;
   #lastNumber = 0;
 
-  constructor(story: Story, random: Prng, rowElementsMax: number) {
+  constructor(story: Story, random: Prng) {
     this.#story = story;
     this.#random = random;
-    this.#rowElementsMax = rowElementsMax;
   }
 
   async run(): Promise<GrowthResult> {
@@ -113,6 +114,7 @@ class GrowthSimulation {
       key,
       commands,
       initial,
+      wasLarge: this.#isLarge(key, this.#story.machines),
       sum: 1,
       sides: sides.map((machines) => ({ machines, elements: new Map(initial), changes: new Map(), hasGrown: false })),
     };
@@ -150,9 +152,15 @@ class GrowthSimulation {
         else record(...element(reply));
       }
     }
-    const extra = commands.increment ? 1 : 0;
-    const isLarge = (size: number): boolean => size + extra > this.#rowElementsMax;
-    side.hasGrown ||= isLarge(side.elements.size) && !isLarge(model.initial.size);
+    side.hasGrown ||= !model.wasLarge && this.#isLarge(key, side.machines);
+  }
+
+  /** The size does not tell, because a stream also has elements that clients do not see. */
+  #isLarge(key: string, machines: readonly Machine[]): boolean {
+    return machines.some((machine) => {
+      const record = this.#story.small.cluster.recordInMemory(machine, key);
+      return record && mayHaveRows(record);
+    });
   }
 
   /** The reply, or undefined if the command was rejected. No node fails during a command, so none is in doubt. */

@@ -3,6 +3,7 @@
  * that no other run meets the broken class.
  */
 import test, { type ExecutionContext } from 'ava';
+import { Batch } from '../../cluster/executor/batch.js';
 import { isReachable } from '../../cluster/placement/target.js';
 import { Leads } from '../../cluster/quorum/eligibility/leads.js';
 import { Standings } from '../../cluster/quorum/eligibility/standings.js';
@@ -201,6 +202,9 @@ finds(
 test.serial('a node that does not end what it has under way before another one leads is found out', async (t) => {
   t.timeout(BUSY_MS);
   const inAfterMs = await comesInAfterMs(t);
+  t.regex(await heldAfterHandOver(inAfterMs), /^(ab|ba)$/);
+  // A batch also checks its leaders before the commit, which would hide the fault.
+  breaks(t, Batch.prototype, 'holdsLocks', () => Promise.resolve(true));
   t.is(await heldAfterHandOver(inAfterMs), 'ab');
   breaks(t, Leads.prototype, 'handOver', () => Promise.resolve());
   t.is((await heldAfterHandOver(inAfterMs)).length, 1);
