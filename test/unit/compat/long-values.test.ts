@@ -7,6 +7,7 @@ import { addressAt } from '../address-at.js';
 import type { SentBody } from '../fake-peer.js';
 import {
   actorNamed,
+  memberOf,
   objectWith,
   partitionOfSlot,
   ScriptedNode,
@@ -17,7 +18,7 @@ import {
 const MEMORY_BYTES = 100_000_000;
 
 test('a transaction takes values that are longer together than a frame', async (t) => {
-  const lead = await ScriptedNode.open({ memoryBytesMax: MEMORY_BYTES });
+  const lead = await ScriptedNode.open({ memoryBytesMax: MEMORY_BYTES, core: { self: memberOf(1).id } });
   // So it leads the keys.
   lead.peer(0).up = false;
   const scripted = await ScriptedNode.open({ memoryBytesMax: MEMORY_BYTES });
@@ -48,7 +49,7 @@ test('a transaction takes values that are longer together than a frame', async (
     end();
   };
   scripted.openClient().session.transact(
-    addresses.map((address) => ({ address, reads: false })),
+    addresses.map((address) => ({ address, reads: true })),
     run,
     (failure) => {
       ended = failure;
@@ -57,6 +58,7 @@ test('a transaction takes values that are longer together than a frame', async (
   for (let turn = 0, passed = 0; ended === 'not yet' && turn < 100; turn++) {
     await scripted.advance(0);
     await lead.advance(0);
+    lead.peer(1).replySameToReads();
     for (; passed < queries.length; passed++) pass(queries[passed]);
   }
   t.is(ended, undefined);

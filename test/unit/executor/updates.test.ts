@@ -291,8 +291,8 @@ test('changes that wait while others are read have their turn together, after on
   const theirs = { actor: actorNamed('b'), counter: counterAt(scripted.world, 1_000), value: 'theirs' };
   scripted.peer(0).gets[1]?.reply(objectWith(theirs));
   await scripted.advance(0);
-  t.is(scripted.peer(0).gets.length, 3, 'one came while that read was under way');
-  scripted.peer(0).gets[2]?.replySame();
+  t.is(scripted.peers.flatMap(({ gets }) => gets).length, 3, 'one came while that read was under way');
+  for (const peer of scripted.peers) peer.replySameToReads();
   await scripted.advance(0);
   for (const put of scripted.peer(0).puts) put.reply();
   await scripted.advance(0);
@@ -308,6 +308,8 @@ test('increments of one key that wait are one write, and each is told its own su
   for (const client of clients) client.modify('k', incr);
   await scripted.advance(0);
   scripted.peer(0).gets[0]?.reply(undefined);
+  await scripted.advance(0);
+  scripted.peer(0).gets[1]?.replySame();
   await scripted.advance(0);
   t.is(scripted.peer(0).puts.length, 2);
   for (const put of scripted.peer(0).puts) put.reply();

@@ -58,8 +58,8 @@ test.serial('BIGKEYS tells the biggest and the longest keys, and follows what be
   await shows(client, 'BIGKEYS 2', [
     '0 big\xff string null',
     '3 other string null',
-    '0 list list 3000',
     '0 set set 3100',
+    '0 list list 3000',
   ]);
   const [big] = (await report<BigKeysReport>(connect(2), 'BIGKEYS', 1)).keys;
   t.true(big.bytes > 900_000 && big.bytes < 900_200);

@@ -1,5 +1,6 @@
 import test, { type ExecutionContext } from 'ava';
 import type { Keys } from '../../../../cluster/executor/keys.js';
+import { appendChange } from '../../../../cluster/updates/string-operations.js';
 import { bulk, bulks, LiveServer, type RawClient } from '../live-server.js';
 
 const ACCOUNTS = ['a', 'b', 'c', 'd', 'e', 'f'];
@@ -105,25 +106,31 @@ test('a plain write waits while a transaction has its key', async (t) => {
   t.is(await other?.ask('GET k'), bulk('theirs'));
 });
 
-test('what a transaction writes on top of flushed values is flushed too', async (t) => {
-  const [live] = await clusterOf(t, 1);
-  const client = await live?.connect();
-  await client?.ask('SET k 5');
-  const session = live?.server.node.openSession();
-  const address = session?.addressOf(0, Buffer.from('k'));
-  const wanted = address === undefined ? [] : [{ address, reads: true }];
-  const failure = await new Promise((resolve) => {
+for (const writesFirst of [true, false]) {
+  const title = writesFirst
+    ? 'what a transaction has written before a flush is flushed too'
+    : 'a transaction that writes on top of flushed values runs again without them';
+  test(title, async (t) => {
+    const [live] = await clusterOf(t, 1);
+    const client = await live.connect();
+    await client.ask('SET k 5');
+    const session = live.server.node.openSession();
+    const address = session.addressOf(0, Buffer.from('k'));
+    let flushed: Promise<unknown> | undefined;
     const run = (within: Keys, end: () => void): void => {
-      void client?.ask('FLUSHALL').then(() => {
-        const written = { tombstone: false, expiryMs: 0, value: Buffer.from('6') };
-        for (const each of wanted) within.put(each.address, undefined, written, undefined, () => end());
+      const append = (): void => within.modify(address, appendChange(Buffer.from('6'), 10), undefined, () => undefined);
+      within.get(address, undefined, () => undefined);
+      if (writesFirst) append();
+      flushed ??= client.ask('FLUSHALL');
+      void flushed.then(() => {
+        if (!writesFirst) append();
+        end();
       });
     };
-    session?.transact(wanted, run, resolve);
+    t.is(await new Promise((resolve) => session.transact([{ address, reads: true }], run, resolve)), undefined);
+    t.is(await client.ask('GET k'), writesFirst ? '$-1\r\n' : '$1\r\n6\r\n');
   });
-  t.is(failure, undefined);
-  t.is(await client?.ask('GET k'), '$-1\r\n');
-});
+}
 
 test('EXEC runs nothing if a watched key has changed', async (t) => {
   const cluster = await clusterOf(t, 3);
