@@ -33,7 +33,8 @@ export function elementsIn(name: string, row: ObjectBytes, head: LargeHead, nowM
     return { elements: [{ name, dot, expiryMs: siblingExpiryMs(row, at), value }] };
   }
   const { siblings } = decodeObject(row);
-  if (siblings.some(({ kind }) => kind === COLLECTION)) return runIn(siblings, head, nowMs);
+  // A replaced collection may have left a run under the name of a single element.
+  if (siblings.some(({ kind, dot }) => kind === COLLECTION && !isHidden(hidden, dot))) return runIn(siblings, head, nowMs);
   const shown = siblings
     .filter((sibling) => isLive(sibling, nowMs) && !isHidden(hidden, sibling.dot))
     .map(({ kind, value, dot, expiryMs }): Element => {

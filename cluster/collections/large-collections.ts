@@ -205,8 +205,7 @@ export class LargeCollections {
     current: ManyRows | undefined,
     needs: readonly Need[],
   ): Promise<ManyRows | Failure> {
-    const isDirty = current !== undefined && current.log.length > 0;
-    if (current !== undefined && (isDirty || current.runs !== undefined) && current.estimatedSize === undefined) {
+    if (current !== undefined && current.estimatedSize === undefined && isWorthExtending(current, needs)) {
       return (await this.#extend(key, current, needs)) ?? current;
     }
     await this.preloader.whenRestored(key.address);
@@ -384,6 +383,13 @@ export class LargeCollections {
   #yield(): Promise<undefined> {
     return new Promise((resolve) => this.#quorum.world.timers.endOfTurn(() => resolve(undefined)));
   }
+}
+
+/** Uncommitted writes must stay. Otherwise a new load may find the collection cached, or verify it first. */
+function isWorthExtending({ log, onlyServes, runs }: ManyRows, needs: readonly Need[]): boolean {
+  const isServed = (need: Need): boolean =>
+    need.kind === 'names' && need.names.length > 0 && (need.isLookup || onlyServes !== 'lookups');
+  return log.length > 0 || runs !== undefined || needs.every(isServed);
 }
 
 function namesIn(needs: readonly Need[]): string[] {

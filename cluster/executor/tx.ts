@@ -367,7 +367,8 @@ export class Tx implements Keys {
     this.needs ??= new Map();
     const needs = this.needs.get(slot);
     if (needs === undefined) this.needs.set(slot, [need]);
-    else needs.push(need);
+    // What a stuck run does next follows from a failure, and says nothing about what the job needs.
+    else if (!this.isStuck || need.kind === 'names') needs.push(need);
     this.isStuck ||= isStuck;
     return undefined;
   }
