@@ -42,6 +42,8 @@ export class KeyspaceEvents {
   areOn = false;
   readonly #parts: EventParts;
   readonly #wanted: WantedEvents;
+  /** The steps of each client whose events are not published yet, with the names of their commands. */
+  readonly #steps = new WeakMap<Keys, (Step & { readonly name: string })[]>();
   /** Letters of `notify-keyspace-events`, of all nodes. */
   #classes = '';
 
@@ -68,22 +70,23 @@ export class KeyspaceEvents {
       outbox === undefined
         ? (channel, message) => node.messages.publish('channel', channel, message)
         : (channel, message) => outbox.push({ kind: 'channel', channel, message });
-    const steps: Step[] = [];
+    const steps = (outbox === undefined ? this.#steps.get(session) : undefined) ?? [];
+    if (outbox === undefined) this.#steps.set(session, steps);
     const witness: Witness = {
       looksForMissing: tellsMisses || this.#classes.includes(NEW),
       nowMs: () => clock.nowMs(),
       isThere: (address, object) => this.#isThere(address, object),
       begins() {
-        const step: Step = { deeds: [], hasEnded: false };
+        const step = { deeds: [], hasEnded: false, name };
         steps.push(step);
         return step;
       },
       ended: (ended) => {
         ended.hasEnded = true;
-        // In the order in which the command asked, as from one server.
-        while (steps[0]?.hasEnded) {
-          const { deeds } = steps.shift() as Step;
-          for (const event of eventsOf(deeds, name)) this.#tell(event.name, event.address, publish);
+        // In the order in which the client asked, as from one server.
+        for (let first = steps[0]; first?.hasEnded; first = steps[0]) {
+          steps.shift();
+          for (const event of eventsOf(first.deeds, first.name)) this.#tell(event.name, event.address, publish);
         }
       },
     };
