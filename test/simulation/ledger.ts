@@ -10,9 +10,11 @@
  */
 
 import { Batch } from '../../cluster/executor/batch.js';
+import type { StoreAnswer } from '../../cluster/memory/waiters.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import { decodeObject, type ObjectBytes } from '../../cluster/version/codec.js';
 import { type Dot, hasSeen, isLive, type Sibling, type VersionedObject } from '../../cluster/version/object.js';
+import type { RowGroup } from '../../cluster/version/row-group.js';
 import { isCounted } from './counting.js';
 import { nameOfRow } from './row-name.js';
 
@@ -132,17 +134,24 @@ export class Ledger {
       );
       return store(address, record, durability, waiter);
     };
-    const writeTogether = replica.writeTogether.bind(replica);
-    replica.writeTogether = (rows, merges, durability, waiter) => {
+    const mintAll = (rows: RowGroup, write: () => StoreAnswer | undefined): StoreAnswer | undefined => {
       const before = rows.addresses.map((address) => Buffer.from(replica.peek(address) ?? []));
-      const answer = writeTogether(rows, merges, durability, waiter);
-      if (merges || answer === undefined) return answer;
+      const answer = write();
+      if (answer === undefined) return answer;
       for (const [at, address] of rows.addresses.entries()) {
         const held = before[at];
         this.#mint(host, nowMs(), nameOfRow(address), held?.length ? held : undefined, rows.objects[at] ?? Buffer.of());
       }
       return answer;
     };
+    const writeTogether = replica.writeTogether.bind(replica);
+    replica.writeTogether = (rows, merges, durability, waiter) => {
+      const write = (): StoreAnswer | undefined => writeTogether(rows, merges, durability, waiter);
+      return merges ? write() : mintAll(rows, write);
+    };
+    // The commit of a key's only replica.
+    const mergeInMemory = replica.mergeInMemory.bind(replica);
+    replica.mergeInMemory = (rows, durability, waiter) => mintAll(rows, () => mergeInMemory(rows, durability, waiter));
     const replace = replica.replace.bind(replica);
     replica.replace = (address, current, actor, counter, written) => {
       // The new record may take its place in memory.
