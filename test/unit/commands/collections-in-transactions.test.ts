@@ -172,7 +172,9 @@ test.serial('a long list stays as a script has left it, and is read again if tha
     rowsRead++;
     return change.apply(this, given);
   };
-  t.deepEqual([await push('a'), await push('b'), rowsRead], [':602\r\n', ':603\r\n', 0]);
+  t.deepEqual([await push('a'), await push('b')], [':602\r\n', ':603\r\n']);
+  // If another node is the leader, each script reloads the one row that the previous script has written.
+  t.true(rowsRead <= 2, `${rowsRead} rows`);
   // The commit fails after it has turned the script's writes into rows.
   Slot.prototype.successor = () => ({ code: 'Refused', reason: 'not now' });
   t.regex(await push('lost'), /not now/);

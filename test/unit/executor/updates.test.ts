@@ -291,7 +291,7 @@ test('changes that wait while others are read have their turn together, after on
   const theirs = { actor: actorNamed('b'), counter: counterAt(scripted.world, 1_000), value: 'theirs' };
   scripted.peer(0).gets[1]?.reply(objectWith(theirs));
   await scripted.advance(0);
-  t.is(scripted.peers.flatMap(({ gets }) => gets).length, 3, 'one came while that read was under way');
+  t.is(scripted.peers.flatMap(({ gets }) => gets).length, 3, 'one came while that read was in flight');
   for (const peer of scripted.peers) peer.replySameToReads();
   await scripted.advance(0);
   for (const put of scripted.peer(0).puts) put.reply();

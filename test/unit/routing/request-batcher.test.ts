@@ -28,7 +28,7 @@ function shown(object: ObjectBytes | null | undefined): string | undefined {
   return object ? siblingValue(object, siblingsOffset(object)).toString() : undefined;
 }
 
-/** A node that holds the counters `a`, `b` and `c`, which stand at 4. */
+/** A node that holds the counters `a`, `b` and `c`, each with the value 4. */
 async function open(slot: Slot) {
   const scripted = await ScriptedNode.open();
   const epoch = counterAt(scripted.world, -1_000);
@@ -53,7 +53,7 @@ function replyWith(object: ObjectBytes): Buffer {
   return encodeReply({ failure: undefined, applied: true, previous: Buffer.from(shown(object) ?? ''), object });
 }
 
-test('changes of all clients with another lead are one frame, and each is answered by itself', async (t) => {
+test('changes of all clients with another leader are one frame, and each is answered by itself', async (t) => {
   const { scripted, epoch, client } = await open(SLOT_OF_PEER);
   client.modify('a', ONE);
   scripted.openClient(SLOT_OF_PEER).modify('b', appendChange(Buffer.from('x'), 100));

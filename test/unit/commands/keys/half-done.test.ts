@@ -27,9 +27,11 @@ test('a command that has written some of its keys does not say that it has writt
   for (const command of [`MSET ${kept} v ${lost} v`, `MSET ${lost} v ${kept} v`, `DEL ${kept} ${lost}`]) {
     t.regex(await client.ask(command), /^-INDOUBT .* may still persist\r\n$/, command);
   }
+  await client.ask(`SET ${kept} v`);
   for (const command of [`MSET ${lost} v ${lostToo} v`, `DEL ${lost} ${lostToo}`, `RENAME ${kept} ${lost}`]) {
     t.regex(await client.ask(command), /^-NOREPLICAS .* nothing was written\r\n$/, command);
   }
+  t.is(await client.ask(`GET ${kept}`), '$1\r\nv\r\n');
   t.regex(await client.ask(`MGET ${kept} ${lost}`), /^-CLUSTERDOWN /);
 });
 
