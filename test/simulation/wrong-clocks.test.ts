@@ -2,6 +2,7 @@
 import test from 'ava';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Change } from '../../cluster/updates/change.js';
+import { decodeObject } from '../../cluster/version/codec.js';
 import { versionFingerprint } from '../../cluster/version/encoded.js';
 import { HybridClock } from '../../cluster/version/hybrid-clock.js';
 import { byMode } from '../run-mode.js';
@@ -18,9 +19,6 @@ import { Trace } from './trace.js';
 
 const FIRST_SEED = 8_000;
 const SEEDS = byMode(2, 12);
-/** About one in three hundred shows it. Each change of the timing moves that. */
-const SHOWING_SEED = 8_215;
-const SEEDS_MAX = 2_000;
 const DURATION_MS = 5_000;
 const HOUR_MS = 3_600_000;
 const YEAR_MS = 365 * 24 * HOUR_MS;
@@ -41,28 +39,12 @@ test.serial('no read goes back in time, whatever the clocks of the machines show
   }
 });
 
-test.serial('nodes that do not follow the time of others are found to hide writes', async (t) => {
-  t.timeout(BUSY_MS);
-  // Before a node is open it has followed others already.
-  const { follow } = HybridClock.prototype;
-  HybridClock.prototype.follow = () => undefined;
-  t.teardown(() => {
-    HybridClock.prototype.follow = follow;
-  });
-  for (let seed = SHOWING_SEED; seed < SHOWING_SEED + SEEDS_MAX; seed++) {
-    const { violations } = await simulateRising({ seed, durationMs: DURATION_MS, wrongClocks: true });
-    if (violations.length === 0) continue;
-    t.regex(violations[0] ?? '', /^wrong order/);
-    return;
-  }
-  t.fail('no seed shows it');
-});
-
 /** Three nodes that have met, and what lets time pass. */
 async function threeNodes(
   tampering: Tampering = {},
   opened: (machine: Machine, node: ClusterNode) => void = () => undefined,
   times: Times = USUAL,
+  firstAheadMs = 0,
 ) {
   const scheduler = new Scheduler();
   const options = {
@@ -81,14 +63,48 @@ async function threeNodes(
   const broke = (reason: string): never => {
     throw new Error(reason);
   };
-  const { machines } = new Cluster(options, scheduler, new Prng(1), trace, tampering, opened, broke);
+  const { machines, network } = new Cluster(options, scheduler, new Prng(1), trace, tampering, opened, broke);
   const pass = (ms: number): Promise<void> => scheduler.run(scheduler.nowUs + ms * 1000);
   const [first] = machines;
   if (first === undefined) throw new Error('a machine is missing');
+  first.skewMs = firstAheadMs;
   for (const machine of machines) machine.start();
   await pass(5_000);
-  return { scheduler, machines, first, pass };
+  return { scheduler, machines, network, first, pass };
 }
+
+/** One node starts an hour ahead and writes. Then another, which has not received that write, writes the same key. */
+async function winnerOfTwoWrites(): Promise<string | undefined> {
+  const { machines, network, first, pass } = await threeNodes({}, undefined, USUAL, HOUR_MS);
+  const [, second] = machines;
+  const write = async ({ node }: Machine, text: string): Promise<void> => {
+    const session = node?.openSession();
+    const written = { tombstone: false, expiryMs: 0, value: Buffer.from(text) };
+    session?.put(session.addressOf(DB, Buffer.from('k')), undefined, written, undefined, () => undefined);
+    await pass(20);
+  };
+  for (const { host } of machines) network.stall(first.host, host, 100_000);
+  await write(first, 'earlier');
+  await write(second, 'later');
+  await pass(1_000);
+  let winner: string | undefined;
+  const session = first.node?.openSession();
+  session?.get(session.addressOf(DB, Buffer.from('k')), undefined, (_state, _failure, object) => {
+    winner = object && decodeObject(object).siblings[0]?.value.toString();
+  });
+  await pass(100);
+  return winner;
+}
+
+test.serial('the later of two writes wins only because nodes follow the clocks of others', async (t) => {
+  t.is(await winnerOfTwoWrites(), 'later');
+  const { follow } = HybridClock.prototype;
+  HybridClock.prototype.follow = () => undefined;
+  t.teardown(() => {
+    HybridClock.prototype.follow = follow;
+  });
+  t.is(await winnerOfTwoWrites(), 'earlier');
+});
 
 /** Whether a key that lives for an hour is there for each node, while the clock of one is wrong. */
 async function isThereFor(aheadMs: number, tampering: Tampering): Promise<boolean[]> {
