@@ -385,8 +385,8 @@ export class Session implements Keys, JobClient {
     job.mayNeedMore = mayNeedMore;
     job.isStrict = isStrict;
     const isFree = (order.isEmpty && !order.hasReads) || order.placeAfter(heldKeys(wanted, mayNeedMore)) === 'anywhere';
-    const ran =
-      isFree && !isStrict && wanted.length <= TICK_ATOMIC_WRITES_MAX ? executor.runNow(job, wanted[0]?.address) : 'no';
+    const mayRunNow = !isStrict && wanted.length <= TICK_ATOMIC_WRITES_MAX;
+    const ran = isFree && mayRunNow ? executor.runNow(job, wanted[0]?.address) : 'no';
     if (ran === 'run') return;
     const held = heldKeys(eachOnce(wanted), mayNeedMore);
     job.keys = eachOnce(job.keys);
@@ -400,13 +400,21 @@ export class Session implements Keys, JobClient {
       order.turnBegins(held, executor.submitProgram(job, after));
     const unloaded = isStrict ? [] : job.keys.filter(({ address }) => this.#mayWaitUnsent(address));
     const place = unloaded.length > 0 ? undefined : order.placeAfter(held);
-    if (place !== undefined) {
+    // If it queued behind earlier jobs, so would all later ones, and a busy client would never return to the tick's batch.
+    const retries =
+      mayRunNow && !isFree && wanted.length > 0 && placementOf(this.#node, wanted[0].address).written === 1;
+    if (place !== undefined && !retries) {
       submit(place === 'anywhere' ? undefined : place);
       return;
     }
     void order.holdAll(held).then(async () => {
-      await Promise.all(unloaded.map(({ address }) => this.#loaded(address)));
-      submit(undefined);
+      if (unloaded.length > 0) await Promise.all(unloaded.map(({ address }) => this.#loaded(address)));
+      const ranLate = retries ? executor.runNow(job, wanted[0].address) : 'no';
+      if (ranLate === 'no') return submit(undefined);
+      order.turnBegins(held, undefined);
+      if (ranLate === 'paused') return;
+      release = undefined;
+      order.turnEnded(held);
     });
   }
 
