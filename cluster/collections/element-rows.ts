@@ -34,7 +34,8 @@ export function elementsIn(name: string, row: ObjectBytes, head: LargeHead, nowM
   }
   const { siblings } = decodeObject(row);
   // A replaced collection may have left a run under the name of a single element.
-  if (siblings.some(({ kind, dot }) => kind === COLLECTION && !isHidden(hidden, dot))) return runIn(siblings, head, nowMs);
+  if (siblings.some(({ kind, dot }) => kind === COLLECTION && !isHidden(hidden, dot)))
+    return runIn(siblings, head, nowMs);
   const shown = siblings
     .filter((sibling) => isLive(sibling, nowMs) && !isHidden(hidden, sibling.dot))
     .map(({ kind, value, dot, expiryMs }): Element => {

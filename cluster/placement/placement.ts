@@ -100,8 +100,3 @@ export function placesOf(list: readonly NodeId[], members: number, n: number, ho
   const inMotion = holders.length === 0 || receivers.length > 0 || retiring.length > 0;
   return { primaries, receivers, retiring, fallbacks, inMotion };
 }
-
-/** Whether this node and that one are primaries, and there are no other replicas: then what that one has seen can count as a read. */
-export function isAmongPrimaries({ targets, n, written, isPrimary }: Placement, other: NodeId): boolean {
-  return isPrimary && written === n && targets.some(({ id }, place) => id === other && place < n);
-}

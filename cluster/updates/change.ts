@@ -58,10 +58,7 @@ export function applyAgain(
 }
 
 /** What `object` comes to for a change. */
-export function heldIn(
-  object: ObjectBytes | null,
-  { nowMs, newestDecides }: Pick<Applying, 'nowMs' | 'newestDecides'>,
-): Held {
+function heldIn(object: ObjectBytes | null, { nowMs, newestDecides }: Pick<Applying, 'nowMs' | 'newestDecides'>): Held {
   const siblings = object === null ? [] : siblingsIn(object);
   const values = foldSiblings(siblings, nowMs);
   const live = (newestDecides ? values.slice(0, 1) : values).filter((value) => isLive(value, nowMs));

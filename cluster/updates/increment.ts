@@ -122,7 +122,7 @@ function isWithinBounds({ base, totals, scale }: Counter): boolean {
 }
 
 /** Whether the object is a counter and nothing else. Without its epoch a counter can't be told from others. */
-export function isCounter(object: ObjectBytes, nowMs: number): boolean {
+function isCounter(object: ObjectBytes, nowMs: number): boolean {
   const at = siblingsOffset(object);
   if (siblingCount(object) !== 1 || siblingKind(object, at) !== COUNTER) return false;
   const expiryMs = siblingExpiryMs(object, at);

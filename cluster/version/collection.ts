@@ -185,7 +185,7 @@ export function clockBytes(value: Uint8Array): number {
 }
 
 /** See `Collection.hasRows`. */
-export function hasRows(value: Uint8Array): boolean {
+function hasRows(value: Uint8Array): boolean {
   return value[1] >= HAS_ROWS;
 }
 

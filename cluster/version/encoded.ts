@@ -134,23 +134,6 @@ export function clockEntryCount(object: ObjectBytes): number {
   return object[1];
 }
 
-const NO_ENTRIES = Buffer.alloc(0);
-
-/** A copy of the clock's entries. */
-export function clockEntries(object: ObjectBytes | null): Buffer {
-  if (object === null) return NO_ENTRIES;
-  const entries = Buffer.allocUnsafe(siblingsOffset(object) - OBJECT_HEADER_BYTES);
-  copyShort(object, OBJECT_HEADER_BYTES, entries, 0, entries.length);
-  return entries;
-}
-
-/** Whether the clock of `object` (null: nothing is held) includes these `entries` of another. */
-export function includesClock(object: ObjectBytes | null, entries: Buffer): boolean {
-  if (object === null) return entries.length === 0;
-  for (let at = 0; at < entries.length; at += CLOCK_ENTRY_BYTES) if (!hasSeenDot(object, entries, at)) return false;
-  return true;
-}
-
 /** Whether the clock has an entry of this actor (8 bytes). */
 export function clockHasActor(object: ObjectBytes, actor: Buffer): boolean {
   return findActor(object, actor) >= 0;

@@ -82,14 +82,6 @@ export function mayBeginForMs(clock: Clock, peer: Peer, sentUs: number, withinMs
   return withinMs + CLOCKS_APART_MS + peer.roundTripUs() / 1000 - (clock.monotonicUs() - sentUs) / 1000;
 }
 
-/** How long an operation takes at most if it is not late, about. */
-const UNDER_WAY_US = 2_000;
-
-/** When something with this stamp was sent, at the earliest, if it has `leftUs` now (monotonic). */
-export function sentAtUs({ withinMs }: Stamp, leftUs: number, nowUs: number): number {
-  return nowUs - Math.max(0, withinMs * 1000 - leftUs) - UNDER_WAY_US;
-}
-
 /** How late the operations of other nodes arrive. */
 export class Lateness {
   readonly #clock: Clock;
