@@ -515,6 +515,11 @@ export class ClusterNode {
     return this.#core.openSession();
   }
 
+  /** Commits the jobs of this tick without waiting for its end. No job may be running. */
+  commitNow(): void {
+    this.#core.routing.executor.commitNow();
+  }
+
   /** The time of day at which a counter was given out, in ms, as far as this node knows. */
   timeOf(counter: number): number {
     return Math.round(this.clock.nowMs() - this.hybridClock.ageMs(counter));

@@ -138,6 +138,7 @@ export class Server {
       clients: parts.clients,
       commands: parts.commands,
       keysMax: () => this.config.trackingTableMaxKeys,
+      commitNow: () => parts.node.commitNow(),
     });
   }
 

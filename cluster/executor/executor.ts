@@ -102,6 +102,13 @@ export class Executor {
     return this.#keeps(tick, job, tx, savepoint) ? 'run' : 'no';
   }
 
+  /** Commits the tick's batch before the tick ends. No job may be running. */
+  commitNow(): void {
+    const tick = this.#tick;
+    this.#tick = undefined;
+    if (tick !== undefined) this.#commit(tick);
+  }
+
   /** Queues a single-key job. It ends with `NOT_LEADER` unless this node leads the key. */
   submit(job: Job, { name }: Address): void {
     if (job.notAfterUs !== NEVER_US && this.#around.table.isBusy(name)) {
@@ -161,10 +168,8 @@ export class Executor {
   }
 
   readonly #endTick = (): void => {
-    const tick = this.#tick;
-    this.#tick = undefined;
     this.#isCommitDue = false;
-    if (tick !== undefined) this.#commit(tick);
+    this.commitNow();
   };
 
   #commit({ batch, jobs }: TickBatch): void {

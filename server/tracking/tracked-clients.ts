@@ -19,6 +19,8 @@ interface TrackingParts {
   readonly commands: CommandTable;
   /** How many keys are tracked at most. 0: any number. */
   readonly keysMax: () => number;
+  /** Commits the writes that would otherwise wait for the end of the tick. */
+  readonly commitNow: () => void;
 }
 
 /** Undefined: any key may have been written. */
@@ -113,7 +115,10 @@ export class TrackedClients implements WriteListener {
   /** Runs a command of a client that tracks keys. */
   run(client: ClientConnection, tracker: Tracker, command: Command, args: readonly Buffer[], run: () => void): void {
     // What a transaction reads is noted when it begins, because it may read its keys then.
-    if (client.executing === 0) {
+    const isOutermost = client.executing === 0;
+    if (isOutermost) {
+      // The command gets a batch of its own, so that its writes can be told from those of other clients.
+      this.#parts.commitNow();
       tracker.commandBegins(command.fullName);
       const { transaction } = client;
       if (command.fullName !== 'exec') this.reads(client, tracker, args, command);
@@ -124,6 +129,7 @@ export class TrackedClients implements WriteListener {
     const before = this.#running;
     this.#running = tracker;
     run();
+    if (isOutermost) this.#parts.commitNow();
     this.#running = before;
     // Its reply has left before its last write.
     if (client.outstanding === 0) tracker.answered(undefined);

@@ -25,6 +25,7 @@ const cases: readonly Case[] = [
   ],
   ['HELLO 3', 'CLIENT TRACKING ON OPTOUT', { raw: 'CLIENT CACHING NO\r\nGET k\r\nGET k2\r\n' }, 'MSET k v k2 v'],
   ['HELLO 3', 'CLIENT TRACKING ON NOLOOP', 'GET k', 'SET k v', 'PING', 'GET k', 'INCR k2', 'PING'],
+  ['HELLO 3', 'CLIENT TRACKING ON NOLOOP', 'HGETALL k', 'HSET k a b', 'PING', 'GET k2', 'INCR k2', 'PING'],
   ['HELLO 3', 'CLIENT TRACKING ON', { raw: 'MULTI\r\nGET k\r\nEXEC\r\n' }, 'SET k v', 'PING'],
   ['HELLO 3', 'CLIENT TRACKING ON', 'EVAL "return redis.call(\'GET\', KEYS[1])" 1 k', 'SET k v', 'PING'],
   [

@@ -24,6 +24,7 @@ test('a repeated CLIENT TRACKING ON BCAST waits for the notifications of a slow 
     clients: { byId: () => undefined },
     commands: {} as CommandTable,
     keysMax: () => 0,
+    commitNow: () => undefined,
   });
   const events: string[] = [];
   const replies = { push: (bytes: Buffer) => events.push(bytes.includes('written') ? 'notified' : 'other') };
