@@ -56,6 +56,7 @@ const IN_FLUSH_LIST = 1 << 8;
 export const TAKEN = 1 << 9;
 const EXPIRES = 1 << 10;
 const WAS_DEAD = 1 << 11;
+const IN_UNSETTLED = 1 << 12;
 /** The bits above all flags. */
 const USAGE_SHIFT = 16;
 const FLAGS_MASK = (1 << USAGE_SHIFT) - 1;
@@ -235,6 +236,15 @@ export class Entry implements ObservedKey {
 
   set inFlushList(is: boolean) {
     this.mark(IN_FLUSH_LIST, is);
+  }
+
+  /** Whether `UnsettledElements` lists it. */
+  get inUnsettled(): boolean {
+    return this.is(IN_UNSETTLED);
+  }
+
+  set inUnsettled(is: boolean) {
+    this.mark(IN_UNSETTLED, is);
   }
 
   /** The generation of the journal with its latest journaled record. SETTLED: only its own row in the store exists. */

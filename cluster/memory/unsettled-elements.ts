@@ -22,7 +22,8 @@ export class UnsettledElements {
 
   /** HOT PATH. The entry has a record that its own row in the store lacks. */
   add(entry: Entry): void {
-    if (!isElement(entry)) return;
+    if (!isElement(entry) || entry.inUnsettled) return;
+    entry.inUnsettled = true;
     const { id } = entry;
     const [index, place] = this.#find(entry);
     const block = this.#blocks[index];
@@ -31,7 +32,7 @@ export class UnsettledElements {
       // What grows at the end is not split.
       if (last === undefined || last.length === BLOCK_IDS_MAX) this.#blocks.push([id]);
       else last.push(id);
-    } else if (block[place] !== id) {
+    } else {
       block.splice(place, 0, id);
       const half = BLOCK_IDS_MAX / 2;
       // Both are copies, because the block would keep room for all.
@@ -41,10 +42,10 @@ export class UnsettledElements {
 
   /** HOT PATH. The store may have the record in its own row by now. */
   look(entry: Entry): void {
-    if (!isElement(entry) || entry.generation !== SETTLED || entry.durable === BUFFER) return;
+    if (!entry.inUnsettled || entry.generation !== SETTLED || entry.durable === BUFFER) return;
+    entry.inUnsettled = false;
     const [index, place] = this.#find(entry);
     const block = this.#blocks[index];
-    if (block?.[place] !== entry.id) return;
     block.splice(place, 1);
     if (block.length === 0) this.#blocks.splice(index, 1);
   }
