@@ -9,8 +9,8 @@ import { cluster } from '../shared-cluster.js';
 import { Stock, startStock } from './nestjs-service.js';
 
 const VICTIM = 0;
-/** More often than a node that is killed and comes back needs. */
-const RETRIES = { retryAttempts: 100_000, retryDelay: 50 };
+/** NestJS does not await its `PUBLISH`. If ioredis gave up on one that is in flight at the kill, the rejection would be unhandled. */
+const RETRIES = { retryAttempts: 100_000, retryDelay: 50, maxRetriesPerRequest: null };
 /** After this long a question is asked again. */
 const AGAIN_MS = 1000;
 
