@@ -117,7 +117,7 @@ export class TrackedClients implements WriteListener {
     // What a transaction reads is noted when it begins, because it may read its keys then.
     const isOutermost = client.executing === 0;
     if (isOutermost) {
-      // The command gets a batch of its own, so that its writes can be told from those of other clients.
+      // A separate batch for this command attributes its writes to this client.
       this.#parts.commitNow();
       tracker.commandBegins(command.fullName);
       const { transaction } = client;
