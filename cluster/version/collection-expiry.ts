@@ -15,7 +15,7 @@ export function timedCollection(collection: Collection, keyExpiryMs: number): Pi
   return { expiryMs: lastMs, value: encodeCollection({ type, clock, elements, keyExpiryMs }) };
 }
 
-/** When the key itself expires, for the sibling of a collection. */
+/** When the key itself expires, for the sibling of a one-row collection. */
 export function keyExpiryOf({ value, expiryMs }: Pick<Sibling, 'value' | 'expiryMs'>): number {
   return expiryMs === 0 ? 0 : (decodeCollection(value).keyExpiryMs ?? expiryMs);
 }

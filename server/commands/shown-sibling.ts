@@ -38,7 +38,8 @@ export function isCollection(object: ObjectBytes, offset: number): boolean {
 /** When the key expires whose sibling at `offset` is shown: ms since 1970; 0: never. */
 export function shownExpiryMs(object: ObjectBytes, offset: number): number {
   const expiryMs = siblingExpiryMs(object, offset);
-  return isCollection(object, offset) ? keyExpiryOf({ value: storedValue(object, offset), expiryMs }) : expiryMs;
+  if (expiryMs === 0 || siblingKind(object, offset) !== COLLECTION) return expiryMs;
+  return keyExpiryOf({ value: storedValue(object, offset), expiryMs });
 }
 
 /** The type of the value that a plain read shows now, as Redis names it. Undefined if there is none. */

@@ -20,3 +20,18 @@ test('COPY and RENAME of a large collection keep an expiry that the same transac
   await client.multi().pexpireat('renamed', 1).copy('renamed', 'expired').exec();
   t.is(await client.exists('expired'), 0);
 });
+
+test('a collection that has grown out of one row reports its expiry', async (t) => {
+  const node = await LiveServer.start();
+  const client = new Redis(node.port, '127.0.0.1');
+  t.teardown(async () => {
+    client.disconnect();
+    await node.stop();
+  });
+  await client.sadd('grown', 'first');
+  await client.sadd('grown', MEMBERS);
+  await client.pexpireat('grown', LATER_MS);
+  t.is(await client.pexpiretime('grown'), LATER_MS);
+  await client.rename('grown', 'renamed');
+  t.is(await client.pexpiretime('renamed'), LATER_MS);
+});
