@@ -1,4 +1,4 @@
-/** The same comparison where collections grow from one row to many after a few elements. */
+/** Compares replies with those of Redis while collections grow from one row to many after two elements. */
 import test from 'ava';
 import { byMode } from '../run-mode.js';
 import { LiveServer } from '../unit/commands/live-server.js';
