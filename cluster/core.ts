@@ -1,7 +1,7 @@
 /** Puts together what runs requests on keys: `routing/`, `executor/`, `collections/`, and the adapter in `compat/`. */
 
 import { answerSummaries } from './collections/answer-summaries.js';
-import type { SweepLocks } from './collections/element-sweep.js';
+import type { SweepLocks } from './collections/background-work.js';
 import { LargeCollections } from './collections/large-collections.js';
 import { ONE_ROW_CACHE_SHARE } from './collections/limits.js';
 import type { CollectionOptions } from './collections/many-rows.js';
@@ -27,6 +27,7 @@ import { LongAnswers } from './routing/long-answers.js';
 import { RequestBatcher } from './routing/request-batcher.js';
 import type { SessionDependencies } from './routing/session.js';
 import { Session } from './routing/session.js';
+import { Preloader } from './services/preloading/preloader.js';
 import type { StrictBase } from './strict/strict-node.js';
 import { QUERY_KIND, type Queries } from './wire/queries.js';
 
@@ -41,7 +42,7 @@ export interface CoreOptions extends CollectionOptions, Pick<BatchDependencies, 
 
 export class Core<S extends StrictKeys = StrictKeys> {
   readonly strict: S;
-  readonly large: LargeCollections;
+  readonly large: LargeCollections<Preloader>;
   readonly routing: SessionDependencies;
   readonly leading: Leading;
   readonly sweepLocks: SweepLocks;
@@ -52,7 +53,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
   constructor(quorum: QuorumDependencies, options: CoreOptions, makeStrict: (base: StrictBase) => S) {
     const { self, peers, databases, forwarding, valueBytesMax, isCache } = options;
     const table = new LockTable(quorum.world);
-    const large = new LargeCollections(quorum, options);
+    const large = new LargeCollections(quorum, options, (target) => new Preloader(quorum, target));
     const longAnswers = new LongAnswers(quorum.world.timers, self);
     const strict = makeStrict({
       table,

@@ -9,8 +9,8 @@ import { objectLength, versionFingerprint } from '../version/encoded.js';
 import { MalformedFields } from '../wire/byte-fields.js';
 import type { AnswerQuery } from '../wire/queries.js';
 import { hideByOwnHead } from './agreement.js';
+import type { Preloading } from './background-work.js';
 import { MISSED_BYTES, MISSED_ROWS, NAMES_A_PAGE } from './limits.js';
-import type { Preloader } from './preloader.js';
 import {
   type CollectionQuestion,
   decodeQuestion,
@@ -23,7 +23,7 @@ const NOTHING = Buffer.alloc(0);
 
 export function answerSummaries(
   node: ReadDependencies,
-  preloader: Preloader,
+  preloader: Preloading,
   answerPiece: (id: number, from: number) => Buffer,
 ): AnswerQuery {
   return (from, body, answer) => {

@@ -11,6 +11,7 @@ import { collectionTypeOf } from '../version/collection.js';
 import { decodeHead } from '../version/large-collection.js';
 import type { Peer } from '../wire/peer.js';
 import { Agreement, isSameSummary } from './agreement.js';
+import type { Preloading } from './background-work.js';
 import type { KeyHeld } from './data-type.js';
 import type { DotSource } from './element-log.js';
 import { NO_DOTS } from './element-log.js';
@@ -32,7 +33,6 @@ import type { CollectionOptions } from './many-rows.js';
 import { ManyRows } from './many-rows.js';
 import { ManyRowsCache } from './many-rows-cache.js';
 import { OneRow } from './one-row.js';
-import { Preloader } from './preloader.js';
 import { Remains } from './remains.js';
 import type { LoaderOptions } from './row-loader.js';
 import { isCounted, TOO_MANY } from './row-loader.js';
@@ -56,11 +56,11 @@ export interface LargeKey {
   summary: Summary | undefined;
 }
 
-export class LargeCollections {
+export class LargeCollections<P extends Preloading = Preloading> {
   readonly options: CollectionOptions;
   readonly agreement: Agreement;
   readonly cache: ManyRowsCache;
-  readonly preloader: Preloader;
+  readonly preloader: P;
   readonly remains = new Remains();
   readonly #quorum: QuorumDependencies;
   readonly #scans: ScansByName;
@@ -69,13 +69,13 @@ export class LargeCollections {
   /** Huge collections are loaded one after the other, because together they might not fit in memory. */
   #hugeLoads: Promise<unknown> = Promise.resolve();
 
-  constructor(quorum: QuorumDependencies, options: CollectionOptions) {
+  constructor(quorum: QuorumDependencies, options: CollectionOptions, makePreloader: (large: LargeCollections) => P) {
     const { replica, world } = quorum;
     this.#quorum = quorum;
     this.options = options;
     this.agreement = new Agreement(quorum);
     this.cache = new ManyRowsCache(replica, world.clock, options.loadedElementsMax);
-    this.preloader = new Preloader(quorum, this);
+    this.preloader = makePreloader(this);
     this.#scans = new ScansByName(replica, world.random);
   }
 

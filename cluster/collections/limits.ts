@@ -74,31 +74,6 @@ export const NEW_AGAIN_MS = 100;
 /** How many rows are read at a time to open a collection, and how many elements it gets before others have their turn. */
 export const OPENED_AT_ONCE = 2_000;
 export const GIVEN_AT_ONCE = 500;
-/** A collection with so many times as many elements as a small one may have is kept open: it takes half a second to open. */
-export const KEPT_TIMES_SMALL = 100;
-/** How often such a one takes over what others have written. If more than this share of it has changed before, it is opened anew. */
-export const KEPT_LOOK_MS = 100;
-export const KEPT_CHANGED_SHARE = 0.125;
-/** After so many looks its lead tells the next one again, unless it has grown by more elements meanwhile. */
-export const KEPT_TOLD_LOOKS = 5;
-export const KEPT_GROWN_MAX = 2_000;
-/** The pause after each `GIVEN_AT_ONCE` elements of a background load. It only starts while this share of `loadedElementsMax` is enough. */
-export const AHEAD_PAUSE_MS = 1;
-export const AHEAD_SHARE_MAX = 0.5;
-/** A node that stops saves them in rows of so many bytes, for so long at most. systemd waits for 90 s. */
-export const SAVED_ROW_BYTES = 512 * 1024;
-export const SAVING_MS_MAX = 60_000;
-/** How often a node looks for elements of collections that are no more. */
-export const SWEEP_PERIOD_MS = 10_000;
-/** How soon it looks for those of one that was just deleted, and from which share of a cache's `maxmemory` on it looks at full speed. */
-export const REMAINS_LOOK_MS = 100;
-export const SHORT_SHARE = 0.8;
-/** While writers wait for room it looks at all collections this often: one may have expired, or been replaced. */
-export const SWEEP_FULL_PERIOD_MS = 500;
-/** The pause after rows that it has deleted. */
-export const SWEEP_PAUSE_MS = 1;
-/** What it does when the node stops may take so long. */
-export const STOP_MS_MAX = 1_000;
 
 /** Of so many collections a lead remembers that. */
 export const AGREED_MAX = 10_000;

@@ -3,9 +3,8 @@
 import { isLiveRecord } from '../memory/record.js';
 import { type ActorId, actorBytes } from '../version/actor.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../version/codec.js';
-import { encodeReplacing, highestCounter, newestDot, newestKind, siblingCount } from '../version/encoded.js';
+import { encodeReplacing, highestCounter, newestDot, siblingCount } from '../version/encoded.js';
 import type { HybridClock } from '../version/hybrid-clock.js';
-import { COLLECTION } from '../version/kinds.js';
 import type { Dot } from '../version/object.js';
 import { DELETED } from './element-rows.js';
 
@@ -29,11 +28,6 @@ export function without(
   const left = siblings.filter(({ dot }) => !isOver(dot));
   if (left.length === siblings.length) return undefined;
   return left.every(({ tombstone }) => tombstone) ? deleted() : encodeObject({ clock, siblings: left });
-}
-
-/** Whether the row says what has become of a large collection. No row, or a small collection, may be all that these replicas have heard. */
-export function isProof(head: ObjectBytes | null): boolean {
-  return head !== null && newestKind(head) !== COLLECTION;
 }
 
 /** The `mint` of `without`. Rows share a counter wherever it is high enough. */

@@ -1,6 +1,6 @@
 /** Lets the sweep of element rows work between the jobs of a key. */
 
-import type { SweepLocks } from '../collections/element-sweep.js';
+import type { SweepLocks } from '../collections/background-work.js';
 import type { KeyCommand } from '../collections/key-command.js';
 import type { Executor } from './executor.js';
 import { CommandsJob } from './jobs.js';

@@ -81,3 +81,15 @@ export const SETTLE_PERIOD_MS = 1_000;
 export const SETTLE_SOON_MS = 50;
 export const SETTLE_SOON_ROUNDS = 40;
 export const WAITING_LOG_PERIOD_MS = 60_000;
+
+/** How often a node looks for elements of collections that are no more. */
+export const SWEEP_PERIOD_MS = 10_000;
+/** How soon it looks for those of one that was just deleted, and from which share of a cache's `maxmemory` on it looks at full speed. */
+export const REMAINS_LOOK_MS = 100;
+export const SHORT_SHARE = 0.8;
+/** While writers wait for room it looks at all collections this often: one may have expired, or been replaced. */
+export const SWEEP_FULL_PERIOD_MS = 500;
+/** The pause after rows that it has deleted. */
+export const SWEEP_PAUSE_MS = 1;
+/** What it does when the node stops may take so long. */
+export const STOP_MS_MAX = 1_000;

@@ -6,9 +6,8 @@ export const RUNS_MAX = 3;
 /** How often a put is offered to all possible coordinators while each of them declines it. */
 export const ROUNDS_MAX = 3;
 
-/** How many of its last written keys a session remembers for `WAIT`, and how often that asks the replicas. */
+/** How many of its last written keys a session remembers for `WAIT`. */
 export const LAST_WRITES_MAX = 32;
-export const HELD_PAUSE_MS = 20;
 
 /** Maximum requests in a frame to a leader. It takes no more once it has this many bytes; a longer request travels alone. */
 export const FRAME_REQUESTS_MAX = 512;

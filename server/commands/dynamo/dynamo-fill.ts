@@ -1,5 +1,5 @@
 /** `DYNAMO EMPTY` and `DYNAMO FILL`: many strings at once for a database that was empty, as `cartwheel import` writes them. */
-import type { Gap } from '../../../cluster/routing/fill-gaps.js';
+import type { Gap } from '../../../cluster/services/fill-gaps.js';
 import { refusesKeys, refusesValues } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Handler, refuse } from '../command.js';

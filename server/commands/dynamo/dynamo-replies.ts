@@ -3,9 +3,9 @@ import { createHash } from 'node:crypto';
 import type { KeyspaceRow } from '../../../cluster/keyspaces/keyspaces.js';
 import type { Member } from '../../../cluster/membership/membership.js';
 import type { Role } from '../../../cluster/placement/placement.js';
-import { type Copy, unionOf } from '../../../cluster/quorum/inspect-replicas.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Partition, Slot } from '../../../cluster/ring/slots.js';
+import { type Copy, unionOf } from '../../../cluster/services/inspect-replicas.js';
 import { type Dot, hasSeen, type Sibling, type VersionedObject } from '../../../cluster/version/object.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 

@@ -8,7 +8,7 @@ import {
   encodeRequest,
   type ForwardedRequest,
 } from '../../../cluster/routing/forwarded.js';
-import { answerKeyCount } from '../../../cluster/routing/key-count.js';
+import { answerKeyCount } from '../../../cluster/scan/key-count.js';
 import { bitfieldChange } from '../../../cluster/updates/bitfield.js';
 import { appendChange, setBitChange, setRangeChange } from '../../../cluster/updates/string-operations.js';
 import { highestCounter, versionFingerprint } from '../../../cluster/version/encoded.js';

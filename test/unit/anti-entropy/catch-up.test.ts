@@ -1,8 +1,9 @@
 import test from 'ava';
-import { CatchUp } from '../../../../cluster/quorum/eligibility/catch-up.js';
-import { encodeOwed } from '../../../../cluster/quorum/eligibility/leads-message.js';
-import { CATCH_UP_AGAIN_MS, COME_IN_MS } from '../../../../cluster/quorum/eligibility/limits.js';
-import { LeadingNode, W } from './leading-node.js';
+import { CatchUp } from '../../../cluster/anti-entropy/catch-up.js';
+import { CATCH_UP_AGAIN_MS } from '../../../cluster/anti-entropy/limits.js';
+import { encodeOwed } from '../../../cluster/quorum/eligibility/leads-message.js';
+import { COME_IN_MS } from '../../../cluster/quorum/eligibility/limits.js';
+import { LeadingNode, W } from '../quorum/eligibility/leading-node.js';
 
 const NODES = 5;
 /** With this node they are all but W - 1. */

@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { Replica } from '../../../cluster/replica/replica.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
-import { answerKeyCount, countKeys } from '../../../cluster/routing/key-count.js';
+import { answerKeyCount, countKeys } from '../../../cluster/scan/key-count.js';
 import { readU64, writeU64 } from '../../../cluster/version/words.js';
 import { QUERY_KIND, Queries } from '../../../cluster/wire/queries.js';
 import { actorNamed, objectWith, ScriptedNode, SLOT_OF_OTHERS, SLOT_OF_OWN, SLOT_OF_PEER } from '../scripted-node.js';

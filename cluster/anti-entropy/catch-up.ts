@@ -3,15 +3,15 @@
  * with, all nodes of the ring but W - 1: each acknowledged write is on W of them.
  */
 
-import { Pause } from '../../background/pause.js';
-import { ask } from '../../background/peer-calls.js';
-import type { BackgroundTask } from '../../background/task.js';
-import type { Timers } from '../../ports/timers.js';
-import type { NodeId } from '../../ring/ring.js';
-import type { Peer } from '../../wire/peer.js';
-import { QUERY_KIND } from '../../wire/queries.js';
-import type { Leads } from './leads.js';
-import { ASK_OWED } from './leads-message.js';
+import { Pause } from '../background/pause.js';
+import { ask } from '../background/peer-calls.js';
+import type { BackgroundTask } from '../background/task.js';
+import type { Timers } from '../ports/timers.js';
+import type { Leads } from '../quorum/eligibility/leads.js';
+import { ASK_OWED } from '../quorum/eligibility/leads-message.js';
+import type { NodeId } from '../ring/ring.js';
+import type { Peer } from '../wire/peer.js';
+import { QUERY_KIND } from '../wire/queries.js';
 import { CATCH_UP_AGAIN_MS } from './limits.js';
 
 interface CatchUpParts {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { type Copy, inspectReplicas, unionOf } from '../../../cluster/quorum/inspect-replicas.js';
+import { type Copy, inspectReplicas, unionOf } from '../../../cluster/services/inspect-replicas.js';
 import { addressAt } from '../address-at.js';
 import { foreignObject } from '../replica/opened-replica.js';
 import { partitionOfSlot, ScriptedNode, SLOT_OF_OWN } from '../scripted-node.js';

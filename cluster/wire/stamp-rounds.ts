@@ -3,10 +3,10 @@
  * monotonic clocks may have drifted apart, and an idle link carries no stamps. Without this, a delayed operation could
  * seem to be in time.
  */
-import type { Peers } from '../peers.js';
 import type { Clock } from '../ports/clock.js';
 import type { Timer, Timers } from '../ports/timers.js';
-import { greetWithStamp, type Stamp } from '../wire/forward-stamp.js';
+import { greetWithStamp, type Stamp } from './forward-stamp.js';
+import type { Peer } from './peer.js';
 
 /** Each peer gets one stamp in this time. Clocks drift at most 120 ms apart in it. */
 const ROUND_MS = 120_000;
@@ -14,7 +14,7 @@ const TICK_MS = 4_000;
 
 export class StampRounds {
   readonly #world: { readonly clock: Clock; readonly timers: Timers };
-  readonly #peers: Peers;
+  readonly #peers: { values(): Iterable<Peer> };
   readonly #forwarding: Omit<Stamp, 'sentUs'>;
   /** How many peers are due, including fractions. */
   #due = 0;
@@ -23,7 +23,7 @@ export class StampRounds {
 
   constructor(
     world: { readonly clock: Clock; readonly timers: Timers },
-    peers: Peers,
+    peers: { values(): Iterable<Peer> },
     forwarding: Omit<Stamp, 'sentUs'>,
   ) {
     this.#world = world;

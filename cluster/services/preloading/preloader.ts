@@ -3,24 +3,29 @@
  * command needs them (see the table in `README.md`). No reply depends on this: a batch still checks a collection against the replica.
  */
 
-import { ask } from '../background/peer-calls.js';
-import { CHANGED_MAX, ChangedRows } from '../census/changed-rows.js';
-import type { Summary } from '../census/tally.js';
-import type { Failure } from '../failure.js';
-import type { Store } from '../ports/store.js';
-import { StoreError } from '../ports/store.js';
-import type { Timer } from '../ports/timers.js';
-import { sleep } from '../ports/timers.js';
-import type { QuorumDependencies } from '../quorum/dependencies.js';
-import { isLeader, isPrimary, placementOf } from '../quorum/key-placement.js';
-import type { Address } from '../ring/address.js';
-import type { Partition } from '../ring/slots.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { LARGE } from '../version/kinds.js';
-import { QUERY_KIND } from '../wire/queries.js';
-import { isSameSummary } from './agreement.js';
-import type { KeyHeld } from './data-type.js';
-import { hideUnder, keyHeld } from './key-held.js';
+import { ask } from '../../background/peer-calls.js';
+import { CHANGED_MAX, ChangedRows } from '../../census/changed-rows.js';
+import type { Summary } from '../../census/tally.js';
+import { isSameSummary } from '../../collections/agreement.js';
+import type { Preloading } from '../../collections/background-work.js';
+import type { KeyHeld } from '../../collections/data-type.js';
+import { hideUnder, keyHeld } from '../../collections/key-held.js';
+import type { LargeCollections } from '../../collections/large-collections.js';
+import { OPEN_IDLE_MS } from '../../collections/limits.js';
+import type { ManyRows } from '../../collections/many-rows.js';
+import { encodeQuestion } from '../../collections/summary-message.js';
+import type { Failure } from '../../failure.js';
+import type { Store } from '../../ports/store.js';
+import { StoreError } from '../../ports/store.js';
+import type { Timer } from '../../ports/timers.js';
+import { sleep } from '../../ports/timers.js';
+import type { QuorumDependencies } from '../../quorum/dependencies.js';
+import { isLeader, isPrimary, placementOf } from '../../quorum/key-placement.js';
+import type { Address } from '../../ring/address.js';
+import type { Partition } from '../../ring/slots.js';
+import type { ObjectBytes } from '../../version/codec.js';
+import { LARGE } from '../../version/kinds.js';
+import { QUERY_KIND } from '../../wire/queries.js';
 import {
   AHEAD_PAUSE_MS,
   AHEAD_SHARE_MAX,
@@ -29,14 +34,9 @@ import {
   KEPT_LOOK_MS,
   KEPT_TIMES_SMALL,
   KEPT_TOLD_LOOKS,
-  OPEN_IDLE_MS,
 } from './limits.js';
-import type { CollectionOptions, ManyRows } from './many-rows.js';
-import type { ManyRowsCache } from './many-rows-cache.js';
-import type { LoaderOptions } from './row-loader.js';
 import type { SavedCollection, Saving } from './saved-collections.js';
 import { readList, readPieces, removeAll, SAVED_MAX, saveAll, unsaved, writeList } from './saved-collections.js';
-import { encodeQuestion } from './summary-message.js';
 
 const STOPPING: Failure = { code: 'Overloaded', reason: 'the node is stopping' };
 
@@ -55,20 +55,11 @@ interface Load {
   readonly finish: () => Promise<void>;
 }
 
-/** What it uses of `LargeCollections`. */
-interface PreloadTarget {
-  readonly options: CollectionOptions;
-  readonly cache: ManyRowsCache;
-  create(key: { address: Address; held: KeyHeld }, pause?: LoaderOptions['pause'], changed?: ChangedRows): ManyRows;
-  catchUp(rows: ManyRows, held: KeyHeld, mayChange?: () => boolean): Promise<boolean | 'later'>;
-  checkIn(rows: ManyRows, isIntact: boolean): void;
-}
-
-export class Preloader {
+export class Preloader implements Preloading {
   /** Whether it still loads collections that this node led when it crashed. */
   isRecovering = false;
   readonly #node: QuorumDependencies;
-  readonly #large: PreloadTarget;
+  readonly #large: LargeCollections;
   /** Both by address name. */
   readonly #kept = new Map<string, Kept>();
   readonly #loads = new Map<string, Load>();
@@ -89,7 +80,7 @@ export class Preloader {
   #ticks = 0;
   #isStopped = false;
 
-  constructor(quorum: QuorumDependencies, large: PreloadTarget) {
+  constructor(quorum: QuorumDependencies, large: LargeCollections) {
     this.#node = quorum;
     this.#large = large;
   }

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { ElementSweep } from '../../../cluster/collections/element-sweep.js';
-import { SWEEP_PAUSE_MS, SWEEP_PERIOD_MS } from '../../../cluster/collections/limits.js';
+import { ElementSweep } from '../../../cluster/reaping/element-sweep.js';
+import { SWEEP_PAUSE_MS, SWEEP_PERIOD_MS } from '../../../cluster/reaping/limits.js';
 import { BUFFER } from '../../../cluster/replica/replica.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { ActorId } from '../../../cluster/version/actor.js';

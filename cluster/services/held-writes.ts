@@ -11,12 +11,12 @@ import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { GetOperation } from '../quorum/get.js';
 import type { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
+import type { Session } from '../routing/session.js';
 import { decodeObject, type ObjectBytes } from '../version/codec.js';
 import { newestKind, versionFingerprint } from '../version/encoded.js';
 import { LARGE } from '../version/kinds.js';
 import { covers, type VersionVector } from '../version/object.js';
 import { HELD_PAUSE_MS } from './limits.js';
-import type { Session } from './session.js';
 
 /** How long to wait. */
 export interface HeldWait {

@@ -5,6 +5,13 @@
 
 import type { Governor } from '../background/governor.js';
 import { BackgroundLoop } from '../background/loop.js';
+import type { SweepLocks } from '../collections/background-work.js';
+import { supersededRows } from '../collections/conversion.js';
+import { DELETED, hiddenBy } from '../collections/element-rows.js';
+import type { LargeCollections } from '../collections/large-collections.js';
+import { AHEAD_MS_MAX, ROWS_AT_ONCE } from '../collections/limits.js';
+import { storeFailure } from '../collections/row-source.js';
+import { sweepCounters, without } from '../collections/rows-over.js';
 import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
 import { isLiveRecord } from '../memory/record.js';
@@ -16,26 +23,19 @@ import { madeRow, type RowPut } from '../quorum/row-put.js';
 import type { Address } from '../ring/address.js';
 import { clockIn, decodeObject, type ObjectBytes } from '../version/codec.js';
 import { decodeCollection, decodeSeen } from '../version/collection.js';
-import { newestLiveSibling } from '../version/encoded.js';
+import { newestKind, newestLiveSibling } from '../version/encoded.js';
 import { foldSiblings } from '../version/folded.js';
 import { COLLECTION, LARGE } from '../version/kinds.js';
 import { type Dot, hasSeen, isLive, type VersionVector } from '../version/object.js';
 import { waits } from '../version/rows-ahead.js';
-import { supersededRows } from './conversion.js';
-import { DELETED, hiddenBy } from './element-rows.js';
-import type { LargeCollections } from './large-collections.js';
 import {
-  AHEAD_MS_MAX,
   REMAINS_LOOK_MS,
-  ROWS_AT_ONCE,
   SHORT_SHARE,
   STOP_MS_MAX,
   SWEEP_FULL_PERIOD_MS,
   SWEEP_PAUSE_MS,
   SWEEP_PERIOD_MS,
 } from './limits.js';
-import { storeFailure } from './row-source.js';
-import { isProof, sweepCounters, without } from './rows-over.js';
 
 const NOTHING: VersionVector = new Map();
 
@@ -46,19 +46,6 @@ interface Step {
 }
 
 const FIRST_STEP: Step = { from: '', hasDeleted: false };
-
-/** What the sweep needs of the executor. */
-export interface SweepLocks {
-  isStrict(owner: Address): boolean;
-  /** The row of a strict key. Undefined: it is not in memory, or has expired without a deletion so far. */
-  decidedRow(owner: Address): ObjectBytes | null | undefined;
-  /** Runs `use` while the key is locked. Undefined: this node does not have all that is decided of a strict key. */
-  withLock<T>(owner: Address, use: () => Promise<T>): Promise<{ readonly result: T } | undefined>;
-  /** Whether jobs wait for the key's lock. */
-  isAwaited(owner: Address): boolean;
-  /** Deletes the key if its collection has no element left. */
-  deleteIfEmpty(owner: Address): Promise<unknown>;
-}
 
 export class ElementSweep extends BackgroundLoop {
   readonly #node: QuorumDependencies;
@@ -282,4 +269,9 @@ export class ElementSweep extends BackgroundLoop {
     const names = new Set(elements.map(({ name }) => name));
     return (written, name) => (hasSeen(superseded, written) && !names.has(name)) || isLate(written);
   }
+}
+
+/** Whether the row says what has become of a large collection. No row, or a small collection, may be all that these replicas have heard. */
+function isProof(head: ObjectBytes | null): boolean {
+  return head !== null && newestKind(head) !== COLLECTION;
 }

@@ -1,0 +1,2 @@
+/** How often `WAIT` polls the replicas. */
+export const HELD_PAUSE_MS = 20;
