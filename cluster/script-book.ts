@@ -39,7 +39,8 @@ export class ScriptBook {
   /** The text, if this node knows it. `sha`: in lower case. */
   get(sha: string): Buffer | undefined {
     const text = this.#texts.get(sha);
-    if (text === undefined) return undefined;
+    // The order only matters once texts may have to be dropped.
+    if (text === undefined || (this.#bytes < BYTES_MAX / 2 && this.#texts.size < COUNT_MAX / 2)) return text;
     this.#texts.delete(sha);
     this.#texts.set(sha, text);
     return text;

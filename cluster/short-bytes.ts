@@ -1,75 +1,107 @@
 /**
- * HOT PATH. Between bytes and binary strings. For a few bytes a loop is faster than the methods of `Buffer`, which check their arguments,
- * make a view, or call into Node.
+ * HOT PATH. Allocates, copies, compares and converts short byte strings. The methods of `Buffer` check their arguments, create views and call
+ * into C++, which costs more than a loop over a few bytes.
  */
-const SHORT_BYTES_MAX = 48;
-/** Short texts that were read lately, by a hash of their bytes. Names of commands, options, fields and keys come again and again. */
-const LATELY = 1024;
-const texts: string[] = new Array<string>(LATELY).fill('');
+import { BufferView } from './buffer-view.js';
 
-/** As `bytes.toString('latin1', start, end)`, within the bounds of `bytes`. */
-export function binaryText(bytes: Buffer, start = 0, end = bytes.length): string {
-  if (end - start > SHORT_BYTES_MAX) return bytes.toString('latin1', start, end);
-  const place = hashOfShort(bytes, start, end) & (LATELY - 1);
-  if (!isTextOf(texts[place], bytes, start, end)) texts[place] = bytes.toString('latin1', start, end);
-  return texts[place];
+const LOOP_BYTES_MAX = 64;
+/** As in Node's own pool: a buffer that is kept retains this much memory. */
+const POOL_BYTES = 8 * 1024;
+let pool = new ArrayBuffer(0);
+let poolUsed = POOL_BYTES;
+
+/** As `Buffer.allocUnsafe`, without alignment. */
+export function allocBytes(length: number): Buffer {
+  if (poolUsed + length >= POOL_BYTES) {
+    if (length >= POOL_BYTES / 2) return Buffer.allocUnsafeSlow(length);
+    pool = Buffer.allocUnsafeSlow(POOL_BYTES).buffer;
+    poolUsed = 0;
+  }
+  poolUsed += length;
+  return new BufferView(pool, poolUsed - length, length);
 }
 
-/** Only for the place in a cache, where a clash costs nothing but a miss. */
+/** Copies `from[start .. end)` to `to`, which must be long enough. Returns the offset after the copy. */
+export function copyBytes(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): number {
+  const length = end - start;
+  if (length <= LOOP_BYTES_MAX / 2) for (let i = 0; i < length; i++) to[at + i] = from[start + i];
+  else to.set(length === from.length ? from : partOf(from, start, end), at);
+  return at + length;
+}
+
+export function copyOf(from: Uint8Array, start = 0, end = from.length): Buffer {
+  const bytes = allocBytes(end - start);
+  copyBytes(from, start, end, bytes, 0);
+  return bytes;
+}
+
+/** As `from.subarray(start, end)`, within the bounds of `from`. */
+export function partOf(from: Uint8Array, start: number, end: number): Buffer {
+  return new BufferView(from.buffer, from.byteOffset + start, end - start);
+}
+
+/** Whether `bytes` equals `from[start .. end)`. */
+export function hasSameBytes(bytes: Buffer, from: Uint8Array, start = 0, end = from.length): boolean {
+  if (bytes.length !== end - start) return false;
+  if (bytes.length > LOOP_BYTES_MAX) return bytes.compare(from, start, end) === 0;
+  for (let at = bytes.length - 1; at >= 0; at--) if (bytes[at] !== from[start + at]) return false;
+  return true;
+}
+
+/** What `Buffer.toString` calls for this encoding, after checks that take longer than the conversion. */
+const { latin1Slice } = Buffer.prototype as { latin1Slice(this: Uint8Array, start: number, end: number): string };
+
+/** As `bytes.toString('latin1', start, end)`, within the bounds of `bytes`. */
+export function textOf(bytes: Uint8Array, start = 0, end = bytes.length): string {
+  return latin1Slice.call(bytes, start, end);
+}
+
+/** Recent texts and copies, by `hashOfShort`. Each copy retains its pool. */
+const RECENT = 512;
+const texts: string[] = Array.from({ length: RECENT }, () => '');
+const copies: Buffer[] = Array.from({ length: RECENT }, () => Buffer.alloc(0));
+
+/** As `textOf`, for bytes that recur, such as options and field names. Maps then hash the string only once. */
+export function binaryText(bytes: Buffer, start = 0, end = bytes.length): string {
+  if (end - start > LOOP_BYTES_MAX) return textOf(bytes, start, end);
+  const index = hashOfShort(bytes, start, end) & (RECENT - 1);
+  if (!isTextOf(texts[index], bytes, start, end)) texts[index] = textOf(bytes, start, end);
+  return texts[index];
+}
+
+/** As `copyOf`, for bytes that recur. The copy is shared, and must not be changed. */
+export function sharedCopyOf(from: Uint8Array, start: number, end: number): Buffer {
+  if (end - start > LOOP_BYTES_MAX) return copyOf(from, start, end);
+  const index = hashOfShort(from, start, end) & (RECENT - 1);
+  if (!hasSameBytes(copies[index], from, start, end)) copies[index] = copyOf(from, start, end);
+  return copies[index];
+}
+
+/** Samples the length and four bytes. Only for caches, where a collision costs no more than a miss. */
 export function hashOfShort(bytes: Uint8Array, start: number, end: number): number {
-  let hash = end - start;
-  for (let at = start; at < end; at++) hash = (Math.imul(hash, 31) + bytes[at]) | 0;
-  return hash ^ (hash >>> 10);
+  const length = end - start;
+  if (length === 0) return 0;
+  const inner = (bytes[start + (length >> 2)] << 8) | (bytes[end - 1 - (length >> 2)] << 16);
+  return Math.imul((bytes[start] | inner | (bytes[end - 1] << 24)) ^ (length << 5), 0x9e3779b1) >>> 22;
 }
 
 /** Whether a binary string has these bytes. */
 export function isTextOf(text: string, bytes: Uint8Array, start: number, end: number): boolean {
-  const { length } = text;
-  if (length !== end - start) return false;
-  for (let at = 0; at < length; at++) if (text.charCodeAt(at) !== bytes[start + at]) return false;
+  if (text.length !== end - start) return false;
+  for (let at = text.length - 1; at >= 0; at--) if (text.charCodeAt(at) !== bytes[start + at]) return false;
   return true;
 }
 
-/** Writes a binary string, for which there must be room. Returns where it ends. */
+/** Writes a binary string to `to`, which must be long enough. Returns the offset after it. */
 export function writeText(text: string, to: Buffer, at: number): number {
   const { length } = text;
-  if (length > SHORT_BYTES_MAX) to.write(text, at, 'latin1');
+  if (length > LOOP_BYTES_MAX) to.write(text, at, 'latin1');
   else for (let i = 0; i < length; i++) to[at + i] = text.charCodeAt(i);
   return at + length;
 }
 
 export function bytesOfText(text: string): Buffer {
-  const bytes = Buffer.allocUnsafe(text.length);
+  const bytes = allocBytes(text.length);
   writeText(text, bytes, 0);
   return bytes;
-}
-
-/** Copies `from[start .. end)` to other memory, in which there must be room. Returns where it ends there. */
-export function copyBytes(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): number {
-  const length = end - start;
-  if (length <= SHORT_BYTES_MAX) for (let i = 0; i < length; i++) to[at + i] = from[start + i];
-  else to.set(length === from.length ? from : from.subarray(start, end), at);
-  return at + length;
-}
-
-export function copyOf(from: Uint8Array, start: number, end: number): Buffer {
-  const bytes = Buffer.allocUnsafe(end - start);
-  copyBytes(from, start, end, bytes, 0);
-  return bytes;
-}
-
-/** Copies that were made lately. Each keeps a pool of 8 KiB in memory. */
-const COPIES = 256;
-const copies: Buffer[] = new Array<Buffer>(COPIES).fill(Buffer.alloc(0));
-
-/** As `copyOf`, for bytes that come again and again. Others may get the same copy, so nobody may change it. */
-export function sharedCopyOf(from: Uint8Array, start: number, end: number): Buffer {
-  const length = end - start;
-  if (length > SHORT_BYTES_MAX) return copyOf(from, start, end);
-  const place = hashOfShort(from, start, end) & (COPIES - 1);
-  const known = copies[place];
-  let same = 0;
-  if (known.length === length) while (same < length && known[same] === from[start + same]) same++;
-  if (same < length || known.length !== length) copies[place] = copyOf(from, start, end);
-  return copies[place];
 }

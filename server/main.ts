@@ -16,7 +16,7 @@ setFlagsFromString('--no-allocation-site-pretenuring');
 // Four times as much has to run of a function before V8 optimises it. When a node starts, or another one dies, hundreds become warm at once,
 // and their compiler would take processors from requests for longer than most of them are worth. Node 20 counts bytecode, later ones calls.
 const isNode20 = process.versions.node.startsWith('20.');
-setFlagsFromString(isNode20 ? '--interrupt-budget=270000' : '--invocation-count-for-turbofan=12000');
+setFlagsFromString(isNode20 ? '--interrupt-budget=40000' : '--invocation-count-for-turbofan=12000');
 
 const argv = process.argv.slice(2);
 const asked = asksFor(argv);

@@ -12,12 +12,15 @@
  */
 import {
   Address,
+  addressName,
   DB_COUNT,
   elementName,
   isElementOf,
   type KeyMark,
   NO_ADDRESS,
+  nameAt,
   ownerOf,
+  parseAddressName,
   type RowMark,
 } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
@@ -140,6 +143,9 @@ export class Collections {
   /** Those that may have hidden rows, each with its database. */
   readonly #hiding = new Map<Collection, number>();
   #lastOwner = NO_ADDRESS;
+  #lastElement: RowMark = NO_ADDRESS;
+  /** The collection of `#lastOwner`. */
+  #lastCollection: Collection | undefined;
 
   constructor(partitionCount: number) {
     this.#collections = new Array(partitionCount).fill(undefined);
@@ -165,7 +171,7 @@ export class Collections {
    * the rest.
    */
   hide(owner: RowMark, hidden: VersionVector): void {
-    const collection = this.#collections[owner.partition]?.get(nameOf(owner));
+    const collection = this.#collections[owner.partition]?.get(addressName(owner.db, owner.key));
     if (collection === undefined) return;
     const { all, shown, hidden: before, clock, oldest } = collection;
     const isMore = covers(hidden, before);
@@ -250,7 +256,8 @@ export class Collections {
     const owners: Address[] = [];
     for (const [partition, collections] of this.#collections.entries()) {
       for (const name of collections?.keys() ?? []) {
-        const owner = new Address(partition as Partition, name.charCodeAt(0), name.slice(1));
+        const { db, key } = parseAddressName(name);
+        const owner = new Address(partition as Partition, db, key);
         if (this.count(owner) !== 0) owners.push(owner);
       }
     }
@@ -286,8 +293,10 @@ export class Collections {
     }
     const { clock, hidden, oldest } = collection;
     const { actor, counter } = dot;
-    if ((clock.get(actor) ?? 0) < counter && waits(hidden, dot)) this.#beginAhead(collection, dot, element, owner);
-    if ((clock.get(actor) ?? 0) < counter) clock.set(actor, counter);
+    if ((clock.get(actor) ?? 0) < counter) {
+      if (waits(hidden, dot)) this.#beginAhead(collection, dot, element, owner);
+      clock.set(actor, counter);
+    }
     if (lives && counter < (oldest.get(actor) ?? Number.POSITIVE_INFINITY) && !isHidden(hidden, dot)) {
       oldest.set(actor, counter);
     }
@@ -345,7 +354,7 @@ export class Collections {
       if (all.count(flushes) === 0) collection.first = collection.last = name;
       if (collection.first !== undefined && name < collection.first) collection.first = name;
       if (collection.last !== undefined && name > collection.last) collection.last = name;
-      for (const read of collection.reads) widen(read, name);
+      if (collection.reads.size > 0) for (const read of collection.reads) widen(read, name);
     }
     const term = termOf(element, fingerprint);
     all.add(change, term, more);
@@ -354,8 +363,8 @@ export class Collections {
       if (ahead?.dot.counter === dot.counter && ahead.dot.actor === dot.actor) ahead.tally.add(change, term, more);
     } else {
       if (shown !== all) shown.add(change, term, more);
-      if (collection.changed?.takes(elementName(element)) === false) collection.changed = undefined;
-      if (collection.changedAhead?.takes(elementName(element)) === false) collection.changedAhead = undefined;
+      if (collection.changed?.takes(element) === false) collection.changed = undefined;
+      if (collection.changedAhead?.takes(element) === false) collection.changedAhead = undefined;
     }
     if (change === -1 && shown.count(flushes) === 0) {
       this.#emptied.set(owner.name, owner);
@@ -431,7 +440,7 @@ export class Collections {
       collection.found = 0;
       collection.sumFound = 0;
       collection.moreFound = 0;
-      collection.flushes = this.#flushesOf({ db: name.charCodeAt(0) });
+      collection.flushes = this.#flushesOf(parseAddressName(name));
     }
   }
 
@@ -463,14 +472,18 @@ export class Collections {
   /** HOT PATH. Mostly that of the element before: its name is then made, and hashed, only once. */
   #ownerOf(element: RowMark): Address {
     const last = this.#lastOwner;
+    if (element === this.#lastElement) return last;
+    this.#lastElement = element;
     if (last.partition !== element.partition || !isElementOf(element, last)) {
       const { db, key } = ownerOf(element);
       this.#lastOwner = new Address(element.partition, db, key);
+      this.#lastCollection = undefined;
     }
     return this.#lastOwner;
   }
 
   #collectionOf(partition: Partition, owner: Address): Collection {
+    if (owner === this.#lastOwner && this.#lastCollection !== undefined) return this.#lastCollection;
     const collections = this.#collections[partition] ?? new Map<string, Collection>();
     this.#collections[partition] = collections;
     const { name } = owner;
@@ -482,6 +495,7 @@ export class Collections {
       }
       collections.set(name, collection);
     }
+    if (owner === this.#lastOwner) this.#lastCollection = collection;
     return collection;
   }
 
@@ -498,8 +512,9 @@ export class Collections {
   #tidy(partition: Partition, owner: KeyMark, collection: Collection): void {
     if (collection.reads.size > 0 || !this.#isNoted(partition) || collection.all.count(this.#flushesOf(owner)) !== 0)
       return;
-    this.#collections[partition]?.delete(nameOf(owner));
+    this.#collections[partition]?.delete(addressName(owner.db, owner.key));
     this.#hiding.delete(collection);
+    this.#lastCollection = undefined;
   }
 }
 
@@ -508,9 +523,9 @@ export class Collections {
  * end, sums of similar names were often the same.
  */
 export function termOf(element: KeyMark, fingerprint: number): number {
-  const name = elementName(element);
+  const { key } = element;
   let term = fingerprint | 0;
-  for (let at = 0; at < name.length; at++) term = Math.imul(term ^ name.charCodeAt(at), 0x01000193);
+  for (let at = nameAt(key); at < key.length; at++) term = Math.imul(term ^ key.charCodeAt(at), 0x01000193);
   term = Math.imul(term ^ (term >>> 16), 0x85ebca6b);
   term = Math.imul(term ^ (term >>> 13), 0xc2b2ae35);
   return term ^ (term >>> 16);
@@ -518,10 +533,6 @@ export function termOf(element: KeyMark, fingerprint: number): number {
 
 function withDot(clock: VersionVector, { actor, counter }: Dot): VersionVector {
   return new Map(clock).set(actor, counter);
-}
-
-function nameOf({ db, key }: KeyMark): string {
-  return String.fromCharCode(db) + key;
 }
 
 function widen(span: Span, name: string): void {

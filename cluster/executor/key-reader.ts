@@ -18,9 +18,10 @@ import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
 import { madeRow } from '../quorum/row-put.js';
 import { counterDatedBack, successorOf } from '../quorum/successor.js';
 import type { Address } from '../ring/address.js';
+import { copyOf } from '../short-bytes.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { epochOfFlush } from '../version/counter.js';
-import { highestCounter, joinBytes, newestKind, objectAlone, siblingCount } from '../version/encoded.js';
+import { highestCounter, joinBytes, newestKind, objectAlone, objectLength, siblingCount } from '../version/encoded.js';
 import { LARGE } from '../version/kinds.js';
 import type { LargeHead } from '../version/large-collection.js';
 import { decodeHead, encodeHead } from '../version/large-collection.js';
@@ -125,7 +126,7 @@ export class KeyReader {
     const minting = replica.mintingActor(joined !== undefined && mayHaveRows(joined) ? null : local);
     // Later writes reuse the replica's memory.
     const actor = minting === identity.actorBytes ? minting : Buffer.from(minting);
-    const object = joined === undefined ? null : Buffer.from(objectAlone(joined));
+    const object = joined === undefined ? null : copyOf(joined, 0, objectLength(joined));
     if (object !== null) hybridClock.observe(highestCounter(object));
     const isBlind = local === null && read === undefined && (failure !== undefined || this.#hasNoPrimary(address));
     const absentEpoch = isBlind ? undefined : epochOfFlush(replica.flushedUpTo(address.db));

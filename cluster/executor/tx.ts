@@ -160,7 +160,8 @@ export class Tx implements Keys {
     const { object } = slot;
     let outcome: ChangeOutcome | undefined;
     if (ranSince !== undefined) outcome = applyAgain(object, change, slot.applying(), ranSince);
-    else if (change.kind === 'increment') outcome = incrementQuickly(object, change, slot.key.actor, this.#nowMs);
+    else if (change.kind === 'increment')
+      outcome = incrementQuickly(object, change, slot.key.actor, this.#nowMs, slot.key.absentEpoch);
     if (ranSince === undefined) outcome ??= applyChange(object, change, slot.applying());
     if (outcome === undefined) return PREVIOUS_UNKNOWN;
     const { refusal, written, context, datedBackUs } = outcome;

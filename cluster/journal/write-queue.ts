@@ -282,6 +282,7 @@ export class WriteQueue {
 
   /** The batch in which some of the entries wait already, or the last one. If they wait in several, these become one. */
   #batchFor(ids: readonly number[]): Batch {
+    if (this.#queue.length === 0) return this.#lastBatch();
     let found: Batch | undefined;
     for (const id of ids) {
       const batch = this.#queuedIn(this.#cache.table.moveTo(id, this.#walker));
@@ -326,7 +327,7 @@ export class WriteQueue {
   #schedule(): void {
     if (this.#scheduled || this.#flying !== undefined) return;
     this.#scheduled = true;
-    this.#world.timers.endOfTurn(this.#start);
+    this.#world.timers.endOfTurn(this.#start, true);
   }
 
   readonly #start = (): void => {

@@ -3,7 +3,7 @@
  * objects. The numbers of an entry are in one cache line, its key and record in another.
  */
 import type { Address, RowMark } from '../ring/address.js';
-import { AT, Entry, FLAGS, KEY_BYTES, PLACE, RECORD_BYTES, ROW_WORDS, SLAB, TAKEN } from './entry.js';
+import { AT, Entry, FLAGS, HASH, KEY_BYTES, PLACE, RECORD_BYTES, ROW_WORDS, SLAB, TAKEN } from './entry.js';
 import { ENTRY_BLOCK_SHIFT, NEAR_ROWS_MAX } from './limits.js';
 import { type PieceOwner, RecordMemory } from './record-memory.js';
 
@@ -41,7 +41,7 @@ export class EntryTable implements PieceOwner {
     if (length > COMPARED_MAX) bytes.write(key, at, 'latin1');
     else for (let i = 0; i < length; i++) bytes[at + i] = key.charCodeAt(i);
     entry.begin(address, hash, this.memory.slab, at, length);
-    return entry;
+    return entry.withAddress(address);
   }
 
   /** Removes an entry. Its id may be reused at once. */
@@ -67,6 +67,10 @@ export class EntryTable implements PieceOwner {
     for (let block = 0; block < this.end >>> ENTRY_BLOCK_SHIFT; block++) {
       if (this.#taken[block] === 0) this.#blocks[block] = GIVEN_BACK;
     }
+  }
+
+  hashOf(id: number): number {
+    return this.#blockOf(id)[atOf(id) + HASH];
   }
 
   isTaken(id: number): boolean {

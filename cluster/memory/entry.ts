@@ -1,8 +1,8 @@
 /** HOT PATH. One key in memory. */
 import { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
-import { copyShort } from '../version/words.js';
-import { COPIED_SHORT_MAX, ENTRY_OVERHEAD_BYTES } from './limits.js';
+import { copyBytes, textOf } from '../short-bytes.js';
+import { ENTRY_OVERHEAD_BYTES } from './limits.js';
 import { DEAD, type Liveness } from './record.js';
 import type { RecordMemory } from './record-memory.js';
 import type { ObservedKey } from './record-observer.js';
@@ -36,7 +36,7 @@ const QUEUED_IN = 9;
 const KEY_HASH = 10;
 const FINGERPRINT = 11;
 /** Only needed when the entry is removed. It is last, because a row may begin in the middle of a cache line. */
-const HASH = 12;
+export const HASH = 12;
 /** In whole seconds since 1970, unsigned. Only valid with its flag. */
 const EXPIRY = 13;
 const EXPIRY_MAX = 2 ** 32 - 1;
@@ -68,7 +68,7 @@ const FLAGS_MASK = (1 << USAGE_SHIFT) - 1;
  * is on its way to the store (`flyingVersion`).
  */
 export class Entry implements ObservedKey {
-  private knownKey: string | undefined = undefined;
+  private knownAddress: Address | undefined = undefined;
 
   constructor(
     public id: number,
@@ -82,7 +82,13 @@ export class Entry implements ObservedKey {
     this.id = id;
     this.row = row;
     this.from = from;
-    this.knownKey = undefined;
+    this.knownAddress = undefined;
+  }
+
+  /** Saves decoding the key. */
+  withAddress(address: Address): this {
+    this.knownAddress = address;
+    return this;
   }
 
   get partition(): Partition {
@@ -93,17 +99,17 @@ export class Entry implements ObservedKey {
     return this.row[this.from + PLACE] >>> 16;
   }
 
-  /** Made anew at each call. */
   get address(): Address {
-    return new Address(this.partition, this.db, this.key);
+    if (this.knownAddress !== undefined) return this.knownAddress;
+    const { row, from } = this;
+    const key = textOf(this.memory.bytesOf(row[from + SLAB]), row[from + AT], row[from + AT] + row[from + KEY_BYTES]);
+    this.knownAddress = new Address(this.partition, this.db, key);
+    return this.knownAddress;
   }
 
-  /** A binary string, made when it is first asked for. */
+  /** A binary string. */
   get key(): string {
-    const { row, from } = this;
-    const at = row[from + AT];
-    this.knownKey ??= this.memory.bytesOf(row[from + SLAB]).toString('latin1', at, at + row[from + KEY_BYTES]);
-    return this.knownKey;
+    return this.address.key;
   }
 
   /** The hash by which the key is found. */
@@ -137,7 +143,7 @@ export class Entry implements ObservedKey {
 
   copyKeyTo(target: Buffer, at: number): void {
     const { row, from } = this;
-    copyBytes(this.memory.bytesOf(row[from + SLAB]), row[from + AT], target, at, this.keyBytes);
+    copyBytes(this.memory.bytesOf(row[from + SLAB]), row[from + AT], row[from + AT] + this.keyBytes, target, at);
   }
 
   /** Writes the key and, behind it, the record. */
@@ -146,7 +152,7 @@ export class Entry implements ObservedKey {
     const start = row[from + AT];
     const bytes = this.keyBytes + this.recordBytes;
     const source = this.memory.bytesOf(row[from + SLAB]);
-    copyBytes(source, start, target, at, bytes);
+    copyBytes(source, start, start + bytes, target, at);
   }
 
   get standing(): Liveness {
@@ -303,7 +309,7 @@ export class Entry implements ObservedKey {
   /** For the table: the row is this entry's from now on. */
   begin({ partition, db }: Address, hash: number, slab: number, at: number, keyBytes: number): void {
     const { row, from } = this;
-    row.fill(0, from, from + ROW_WORDS);
+    for (let word = from; word < from + ROW_WORDS; word++) row[word] = 0;
     row[from + SLAB] = slab;
     row[from + AT] = at;
     row[from + KEY_BYTES] = keyBytes;
@@ -348,7 +354,7 @@ export class Entry implements ObservedKey {
     const at = memory.allocate(this.id, bytes);
     const { slab } = memory;
     const [slabBefore, atBefore] = [row[from + SLAB], row[from + AT]];
-    copyBytes(memory.bytesOf(slabBefore), atBefore, memory.bytesOf(slab), at, this.keyBytes);
+    copyBytes(memory.bytesOf(slabBefore), atBefore, atBefore + this.keyBytes, memory.bytesOf(slab), at);
     row[from + SLAB] = slab;
     row[from + AT] = at;
     memory.release(slabBefore, atBefore);
@@ -381,9 +387,4 @@ export class Entry implements ObservedKey {
     const at = this.from + FLAGS;
     this.row[at] = is ? this.row[at] | flag : this.row[at] & ~flag;
   }
-}
-
-function copyBytes(source: Buffer, start: number, target: Buffer, at: number, bytes: number): void {
-  if (bytes > COPIED_SHORT_MAX) source.copy(target, at, start, start + bytes);
-  else copyShort(source, start, target, at, bytes);
 }

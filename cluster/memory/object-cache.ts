@@ -1,4 +1,4 @@
-import { type Address, NO_ADDRESS } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import { siblingCount } from '../version/encoded.js';
 import { firstExpiryMs } from '../version/expired.js';
@@ -11,6 +11,9 @@ import { ENTRIES_MAX, EVICTION_BYTES_A_STEP, EVICTION_STEPS_MAX, FILTER_SHARE_MA
 import { EXPIRING, standingOf } from './record.js';
 import { UnsettledElements } from './unsettled-elements.js';
 import { Usage } from './usage.js';
+
+/** Unique in the process, because the caches of simulated nodes share addresses. */
+let lastStamp = 0;
 
 /**
  * HOT PATH. The records in memory, bounded in bytes. Evicts by the CLOCK rule: the hand goes round the entries; one that
@@ -44,9 +47,8 @@ export class ObjectCache {
   readonly #isKnown: Uint8Array;
   /** 1: nothing of the partition was dropped since `beginFill`. */
   readonly #unbroken: Uint8Array;
-  /** The entry that was found last, and its address, because an operation looks it up several times. */
-  #last = NO_ENTRY;
-  #lastAddress = NO_ADDRESS;
+  /** Changes whenever an entry leaves. An address with this stamp has the right hash, and the right id if it has one. */
+  #stamp = ++lastStamp;
   /** The id at which the hand continues. */
   #hand = 0;
 
@@ -71,17 +73,17 @@ export class ObjectCache {
   /** As `find`, but the returned entry is valid only until the next call. It needs no memory. */
   glimpse(address: Address): Entry | undefined {
     const id = this.#idOf(address);
-    return id === NO_ENTRY ? undefined : this.table.moveTo(id, this.#glimpsed);
+    return id === NO_ENTRY ? undefined : this.table.moveTo(id, this.#glimpsed).withAddress(address);
   }
 
   /** A new entry without a record; the key must not have one. `recordBytes`: as for `EntryTable.add`. */
   add(address: Address, recordBytes = 0): Entry {
-    const hash = this.index.hashOfAddress(address);
+    const hash = this.#hashOf(address);
     const entry = this.table.add(address, hash, recordBytes);
     entry.usage = this.usage.first;
     this.index.add(entry.id, hash);
     this.#resized(entry, 0);
-    this.#note(entry.id, address);
+    this.#note(address, entry.id, hash);
     return entry;
   }
 
@@ -114,7 +116,7 @@ export class ObjectCache {
   forget(entry: Entry): void {
     this.leaves?.(entry);
     this.index.remove(entry.id, entry.hash);
-    if (this.#last === entry.id) this.#last = NO_ENTRY;
+    this.#stamp = ++lastStamp;
     this.next.forget();
     this.bytes -= entry.bytes;
     this.#unbroken[entry.partition] = 0;
@@ -130,7 +132,7 @@ export class ObjectCache {
 
   /** The store holds the key, and the key does not come into memory. */
   leaveOut(address: Address): void {
-    this.#isElsewhere(this.index.hashOfAddress(address));
+    this.#isElsewhere(this.#hashOf(address));
   }
 
   /** The key has no entry, and its row in the store has changed. `isNew`: it had none. */
@@ -164,7 +166,7 @@ export class ObjectCache {
 
   /** Whether a key that has no entry here is known to be absent in the store too. */
   isAbsent(address: Address): boolean {
-    return this.#isKnown[address.partition] === 1 && !this.#elsewhere.mayHave(this.index.hashOfAddress(address));
+    return this.#isKnown[address.partition] === 1 && !this.#elsewhere.mayHave(this.#hashOf(address));
   }
 
   /** From now on `isUnbroken` tells whether anything of the partition was dropped. */
@@ -214,16 +216,21 @@ export class ObjectCache {
   }
 
   #idOf(address: Address): number {
-    if (this.#last !== NO_ENTRY && this.#lastAddress === address) return this.#last;
-    let id = this.next.take(address);
-    if (id === NO_ENTRY) id = this.index.get(address);
-    if (id !== NO_ENTRY) this.#note(id, address);
-    return id;
+    if (address.cacheStamp === this.#stamp && address.entryId !== NO_ENTRY) return address.entryId;
+    const expected = this.next.take(address);
+    const hash = expected === NO_ENTRY ? this.#hashOf(address) : this.table.hashOf(expected);
+    this.#note(address, expected === NO_ENTRY ? this.index.get(address, hash) : expected, hash);
+    return address.entryId;
   }
 
-  #note(id: number, address: Address): void {
-    this.#last = id;
-    this.#lastAddress = address;
+  #hashOf(address: Address): number {
+    return address.cacheStamp === this.#stamp ? address.entryHash : this.index.hashOfAddress(address);
+  }
+
+  #note(address: Address, id: number, hash: number): void {
+    address.entryId = id;
+    address.entryHash = hash;
+    address.cacheStamp = this.#stamp;
   }
 
   #resized(entry: Entry, bytesBefore: number): void {

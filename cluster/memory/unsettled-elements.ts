@@ -9,12 +9,16 @@ import { type Entry, SETTLED } from './entry.js';
 import type { EntryTable } from './entry-table.js';
 import { BUFFER } from './waiters.js';
 
-const BLOCK_IDS_MAX = 512;
+const BLOCK_IDS_MAX = 256;
+const HINTS = 1024;
 
 export class UnsettledElements {
   readonly #table: EntryTable;
   /** The ids of their entries. No block is empty. */
   readonly #blocks: number[][] = [];
+
+  /** By partition, modulo their number: the block and position of the last search. Queues add and remove next to it. */
+  readonly #hints = new Int32Array(2 * HINTS);
 
   constructor(table: EntryTable) {
     this.#table = table;
@@ -25,7 +29,7 @@ export class UnsettledElements {
     if (!isElement(entry) || entry.inUnsettled) return;
     entry.inUnsettled = true;
     const { id } = entry;
-    const [index, place] = this.#find(entry);
+    const [index, place] = this.#find(entry.address);
     const block = this.#blocks[index];
     if (block === undefined) {
       const last = this.#blocks.at(-1);
@@ -44,7 +48,7 @@ export class UnsettledElements {
   look(entry: Entry): void {
     if (!entry.inUnsettled || entry.generation !== SETTLED || entry.durable === BUFFER) return;
     entry.inUnsettled = false;
-    const [index, place] = this.#find(entry);
+    const [index, place] = this.#find(entry.address);
     const block = this.#blocks[index];
     block.splice(place, 1);
     if (block.length === 0) this.#blocks.splice(index, 1);
@@ -66,12 +70,20 @@ export class UnsettledElements {
   }
 
   /** Block and place of the first one that does not come before this. */
-  #find({ partition, db, key }: RowMark): [index: number, place: number] {
-    const mark = { partition, db, key };
+  #find(mark: RowMark): [index: number, place: number] {
     const isBefore = (id: number): boolean => this.#table.compare(id, mark) < 0;
-    const blocks = this.#blocks;
-    const index = countFirst(blocks.length, (at) => isBefore(blocks[at][blocks[at].length - 1]));
-    const block = blocks[index];
-    return [index, block === undefined ? 0 : countFirst(block.length, (at) => isBefore(block[at]))];
+    const [blocks, hints, hint] = [this.#blocks, this.#hints, 2 * (mark.partition % HINTS)];
+    hints[hint] = countNear(blocks.length, hints[hint], (at) => isBefore(blocks[at][blocks[at].length - 1]));
+    const block = blocks[hints[hint]] ?? [];
+    hints[hint + 1] = countNear(block.length, hints[hint + 1], (at) => isBefore(block[at]));
+    return [hints[hint], hints[hint + 1]];
   }
+}
+
+/** As `countFirst`, but takes only two tests if the result is `guess` or one more. */
+function countNear(length: number, guess: number, holds: (at: number) => boolean): number {
+  if (guess >= length) return countFirst(length, holds);
+  if (!holds(guess)) return guess === 0 || holds(guess - 1) ? guess : countFirst(guess - 1, holds);
+  if (guess + 1 === length || !holds(guess + 1)) return guess + 1;
+  return guess + 2 + countFirst(length - guess - 2, (at) => holds(guess + 2 + at));
 }

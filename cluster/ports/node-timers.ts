@@ -16,15 +16,24 @@ class Stage {
     this.#waiting.push(work);
   }
 
+  get isEmpty(): boolean {
+    return this.#waiting.length === 0;
+  }
+
   /** Work that is added meanwhile waits for the next run. */
   run(): void {
     const due = this.#waiting;
+    if (due.length === 0) return;
     this.#waiting = this.#spare;
     this.#spare = due;
-    for (let i = 0; i < due.length; i++) due[i]?.();
-    due.length = 0;
+    for (let i = 0; i < due.length; i++) due[i]();
+    // Setting the length would free the array's storage.
+    while (due.length > 0) due.pop();
   }
 }
+
+/** A commit is followed by the journal write, its completion and the replies. */
+const LAST_ROUNDS_MAX = 3;
 
 const readsDone = new Stage();
 const turnDone = new Stage();
@@ -44,8 +53,9 @@ function run(): void {
   isComing = false;
   isEnding = true;
   turnDone.run();
+  for (let round = 0; round < LAST_ROUNDS_MAX && !last.isEmpty; round++) last.run();
   isEnding = false;
-  last.run();
+  if (!last.isEmpty) expect();
 }
 
 /** Runs `work` after all sockets that are ready in this turn have been read. To be called during these reads. */

@@ -93,20 +93,17 @@ export function successorOf(
   memory?: Buffer,
   counter?: number,
 ): Buffer | undefined {
-  const { hybridClock, clockEntriesMax, counters } = node;
-  const mint = (): number => counter ?? hybridClock.next();
-  const only = context === undefined && written.length === 1 ? written[0] : undefined;
-  if (only !== undefined && isPlainReplacement(current, actor, clockEntriesMax)) {
-    return encodeReplacing(current ?? undefined, actor, mint(), only, memory);
+  if (context !== undefined || written.length !== 1 || !isPlainReplacement(current, actor, node.clockEntriesMax)) {
+    const successor = encodeSuccessor(current, context, written, mintingAt(node, actor, counter));
+    if (successor.truncated) node.counters.clock_truncations++;
+    return successor.record;
   }
-  const successor = encodeSuccessor(current, context, written, {
-    actor,
-    mint,
-    clockEntriesMax,
-    isMember: (id) => node.isMember(id),
-  });
-  if (successor.truncated) counters.clock_truncations++;
-  return successor.record;
+  return encodeReplacing(current ?? undefined, actor, counter ?? node.hybridClock.next(), written[0], memory);
+}
+
+function mintingAt(node: VersioningDependencies, actor: Buffer, counter: number | undefined): Minting {
+  const { hybridClock, clockEntriesMax } = node;
+  return { actor, mint: () => counter ?? hybridClock.next(), clockEntriesMax, isMember: (id) => node.isMember(id) };
 }
 
 /** The counter of a value that counts as written `us` µs ago, but after `current`. Only primaries backdate. */

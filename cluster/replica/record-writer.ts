@@ -8,13 +8,14 @@ import type { Journal } from '../journal/journal.js';
 import type { WriteQueue } from '../journal/write-queue.js';
 import type { DataSize } from '../memory/data-size.js';
 import type { Entry } from '../memory/entry.js';
-import { COPIED_SHORT_MAX, ENTRY_OVERHEAD_BYTES } from '../memory/limits.js';
+import { ENTRY_OVERHEAD_BYTES } from '../memory/limits.js';
 import type { ObjectCache } from '../memory/object-cache.js';
 import { DEAD, EXPIRING, fillNote, isLiveRecord, RECORD_NOTE_BYTES, renewNote, standingOf } from '../memory/record.js';
 import type { RecordObserver } from '../memory/record-observer.js';
 import { BUFFER, type Durability, PENDING, STORED, type StoreAnswer, type WriteWaiter } from '../memory/waiters.js';
 import type { Clock } from '../ports/clock.js';
 import { type Address, isElement, type KeyMark, type RowMark } from '../ring/address.js';
+import { copyBytes } from '../short-bytes.js';
 import type { Identity } from '../storage/identity.js';
 import { decodeSeen } from '../version/collection.js';
 import {
@@ -37,7 +38,6 @@ import { firstExpiryMs, withoutExpired } from '../version/expired.js';
 import { LARGE } from '../version/kinds.js';
 import { decodeHead } from '../version/large-collection.js';
 import type { RowGroup } from '../version/row-group.js';
-import { copyShort } from '../version/words.js';
 import { HELD_FAST_SHARE_MAX } from './limits.js';
 import type { Watermarks } from './watermarks.js';
 
@@ -165,7 +165,7 @@ export class RecordWriter {
     const isAtOnce = durability === BUFFER && this.takesAtOnce;
     const changed: number[] = [];
     for (let index = 0; index < entries.length; index++) {
-      const entry = this.#cache.table.at(entries[index]);
+      const entry = this.#cache.table.at(entries[index]).withAddress(rows.addresses[index]);
       const { record } = entry;
       const object = merges ? this.#merged(entry, record, objects[index]) : objects[index];
       // It was flushed since it was made.
@@ -209,8 +209,7 @@ export class RecordWriter {
   #fill(record: Buffer, replaced: Buffer | undefined, object: Buffer): void {
     const length = record.length - RECORD_NOTE_BYTES;
     fillNote(record, replaced, this.#identity.actorBytes);
-    if (length <= COPIED_SHORT_MAX) copyShort(object, 0, record, 0, length);
-    else object.copy(record, 0, 0, length);
+    copyBytes(object, 0, length, record, 0);
   }
 
   /** Replaces the record in memory, which is `replaced`. The queue must be told to write it. */
@@ -302,7 +301,7 @@ export class RecordWriter {
   drop(entry: Entry, record: Buffer, waiter: WriteWaiter): void {
     this.#gone(entry, record);
     this.#counts.add(entry.partition, entry.db, entry.standing, -1);
-    if (isElement(entry)) this.#countElement(entry, entry.record, -1, 0);
+    if (isElement(entry)) this.#countElement(entry.address, entry.record, -1, 0, entry.fingerprint);
     if (entry.standing === EXPIRING && !isElement(entry)) this.#expiry.leaves(entry, record, undefined);
     this.#queue.remove(entry, waiter);
   }
@@ -310,7 +309,7 @@ export class RecordWriter {
   /** `isHeld`: the key has a record that was not flushed. */
   #leaves(entry: Entry, isHeld: boolean): void {
     if (isHeld) this.#counts.add(entry.partition, entry.db, entry.standing, -1);
-    if (isElement(entry)) this.#countElement(entry, entry.record, -1, 0);
+    if (isElement(entry)) this.#countElement(entry.address, entry.record, -1, 0, entry.fingerprint);
     if (!isHeld || entry.standing === DEAD) this.keyCame(entry.address);
   }
 
@@ -321,7 +320,7 @@ export class RecordWriter {
     this.#cache.wrote(entry, record, bytesBefore);
     this.#queue.changed(entry, bytesBefore);
     this.#counts.add(entry.partition, entry.db, entry.standing, 1);
-    if (isElement(entry)) this.#countElement(entry, record, 1, entry.bytes);
+    if (isElement(entry)) this.#countElement(entry.address, record, 1, entry.bytes, entry.fingerprint);
     else if (entry.standing === DEAD) this.#hideElements(entry, record);
     else if (siblingCount(record) === 1 && newestKind(record) === LARGE)
       this.#collections.hide(entry, decodeHead(storedValue(record, siblingsOffset(record))).hidden);
@@ -329,8 +328,8 @@ export class RecordWriter {
     if (this.#keyWritten !== undefined) this.#keyWritten(entry, fingerprint === entry.fingerprint, record);
   }
 
-  /** Its record comes (1), and takes so many bytes, or goes (-1). */
-  #countElement(row: RowMark, record: Buffer | undefined, change: 1 | -1, bytes: number): void {
+  /** Its record comes (1), and takes so many bytes, or goes (-1). `fingerprint` is that of the record, or 0. */
+  #countElement(row: Address, record: Buffer | undefined, change: 1 | -1, bytes: number, fingerprint = 0): void {
     const left = record && this.#watermarks.survivorsOf(row.db, record);
     if (left === undefined) return;
     const dot = newestDot(left);
@@ -338,7 +337,7 @@ export class RecordWriter {
     if (change === 1) this.#collections.wrote(row, dot, lives, bytes);
     if (!lives) return;
     if (change === 1) this.#collections.noteRun(row, dot, left);
-    this.#collections.add(row, change, versionFingerprint(left), dot, moreIn(left));
+    this.#collections.add(row, change, (left === record && fingerprint) || versionFingerprint(left), dot, moreIn(left));
   }
 
   /** The deletion of a collection says what it has seen. The elements that are left of it do not count any more. */

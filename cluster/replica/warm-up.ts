@@ -11,7 +11,7 @@ import { LOG } from '../memory/waiters.js';
 import { type Store, StoreError, type StoreScan } from '../ports/store.js';
 import type { Timer } from '../ports/timers.js';
 import type { World } from '../ports/world.js';
-import type { Address } from '../ring/address.js';
+import { type Address, addressName } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import { kindRange, partitionRange, STORAGE_KIND } from '../storage/layout.js';
 import { firstExpiryMs } from '../version/expired.js';
@@ -203,7 +203,7 @@ export class WarmUp {
   #takeDirty(partition: Partition): Set<string> {
     const dirty = new Set<string>();
     const take = (entry: Entry): void => {
-      dirty.add(String.fromCharCode(entry.db) + entry.key);
+      dirty.add(addressName(entry.db, entry.key));
       const { address, record } = entry;
       if (record === undefined) return;
       const { db } = address;

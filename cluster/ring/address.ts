@@ -13,8 +13,8 @@
  * An element lies in the partition and the keyspace of its owner. So the elements of an owner follow each other in the
  * order of a partition's rows, by their names.
  */
-import { hashOfShort, isTextOf } from '../short-bytes.js';
-import { type Partition, partitionOf, type Slot, slotOf } from './slots.js';
+import { hashOfShort, isTextOf, textOf } from '../short-bytes.js';
+import { type Partition, partitionOf, slotOf } from './slots.js';
 
 /** Stored databases: `db` of an owner is below that. */
 export const DB_COUNT = 128;
@@ -22,7 +22,10 @@ const OWNER_LENGTH_BYTES = 3;
 const USUAL_BYTES_MAX = 128;
 const USUAL_COUNT = 1024;
 /** See `Address.ofUsual`. By a hash of the key. */
-const usual = new Array<{ readonly slot: Slot; readonly address: Address } | undefined>(USUAL_COUNT).fill(undefined);
+const usual = new Array<Address | undefined>(USUAL_COUNT).fill(undefined);
+let usualPartitionCount = 0;
+/** Starts every name that is not just the key. */
+const ESCAPE = '\0';
 
 export class Address {
   readonly partition: Partition;
@@ -31,6 +34,10 @@ export class Address {
   /** Binary string. */
   readonly key: string;
   #name: string | undefined;
+  /** For `ObjectCache`: the result of its last lookup, and the stamp of the cache for which that holds. */
+  entryId = 0;
+  entryHash = 0;
+  cacheStamp = 0;
 
   constructor(partition: Partition, db: number, key: string) {
     this.partition = partition;
@@ -40,21 +47,19 @@ export class Address {
 
   /** The address of a key that came as bytes. */
   static of(db: number, key: Buffer, partitionCount: number): Address {
-    return new Address(partitionOf(slotOf(key), partitionCount), db, key.toString('latin1'));
+    return new Address(partitionOf(slotOf(key), partitionCount), db, textOf(key));
   }
 
-  /** The same, for keys that come again and again, as those of scripts do. They share their texts, which maps then hash only once. */
+  /** The same, for keys that come again and again, as those of scripts do. They share one object, so each is hashed only once. */
   static ofUsual(db: number, key: Buffer, partitionCount: number): Address {
     if (key.length > USUAL_BYTES_MAX) return Address.of(db, key, partitionCount);
-    const place = hashOfShort(key, 0, key.length) & (USUAL_COUNT - 1);
-    let known = usual[place];
-    if (known?.address.db !== db || !isTextOf(known.address.key, key, 0, key.length)) {
-      known = { slot: slotOf(key), address: new Address(0 as Partition, db, key.toString('latin1')) };
-      usual[place] = known;
-    }
-    const address = new Address(partitionOf(known.slot, partitionCount), db, known.address.key);
-    address.#name = known.address.name;
-    return address;
+    if (partitionCount !== usualPartitionCount) usual.fill(undefined);
+    usualPartitionCount = partitionCount;
+    const index = hashOfShort(key, 0, key.length) & (USUAL_COUNT - 1);
+    const known = usual[index];
+    if (known !== undefined && known.db === db && isTextOf(known.key, key, 0, key.length)) return known;
+    usual[index] = Address.of(db, key, partitionCount);
+    return usual[index];
   }
 
   /** The same key in another database. */
@@ -85,9 +90,18 @@ export class Address {
 
   /** A text that no other address has, for maps and sets. */
   get name(): string {
-    this.#name ??= String.fromCharCode(this.db) + this.key;
+    this.#name ??= addressName(this.db, this.key);
     return this.#name;
   }
+}
+
+/** `Address.name`. In database 0 it is nearly always the key itself, which saves building and hashing a second string. */
+export function addressName(db: number, key: string): string {
+  return db === 0 && key !== '' && key[0] !== ESCAPE ? key : ESCAPE + String.fromCharCode(db) + key;
+}
+
+export function parseAddressName(name: string): KeyMark {
+  return name[0] === ESCAPE ? { db: name.charCodeAt(1), key: name.slice(2) } : { db: 0, key: name };
 }
 
 /** Stands where a request is for no row, or none has come yet. */
@@ -142,6 +156,7 @@ function elementKey(owner: string, name: string): string {
   return String.fromCharCode(length >>> 16, (length >>> 8) & 0xff, length & 0xff) + owner + name;
 }
 
-function nameAt(key: string): number {
+/** Where the name starts in the key of an element. */
+export function nameAt(key: string): number {
   return OWNER_LENGTH_BYTES + ((key.charCodeAt(0) << 16) | (key.charCodeAt(1) << 8) | key.charCodeAt(2));
 }

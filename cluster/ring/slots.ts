@@ -39,9 +39,11 @@ export function slotOf(key: Buffer): Slot {
  * counts, if there is any.
  */
 function slotOfTagged(key: Buffer, tagStart: number): Slot {
-  const tagEnd = key.indexOf(CLOSING_BRACE, tagStart);
+  let tagEnd = tagStart;
+  while (tagEnd < key.length && key[tagEnd] !== CLOSING_BRACE) tagEnd++;
+  const hasTag = tagEnd > tagStart && tagEnd < key.length;
   let crc = 0;
-  for (const byte of tagEnd > tagStart ? key.subarray(tagStart, tagEnd) : key) crc = crcWith(crc, byte);
+  for (let at = hasTag ? tagStart : 0; at < (hasTag ? tagEnd : key.length); at++) crc = crcWith(crc, key[at]);
   return (crc % SLOT_COUNT) as Slot;
 }
 

@@ -5,6 +5,7 @@
 import * as fs from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { atEndOfTurn } from '../ports/node-timers.js';
 import { StoreError } from '../ports/store.js';
 import { syncHandle, syncPath } from './node-sync.js';
 import type { WritePace } from './write-pace.js';
@@ -218,7 +219,7 @@ export class AppendedFiles<F extends AppendedFile, L extends Lot<F>> {
     const written = writeNow(file, lot);
     pace.wrote(beganMs, performance.now());
     // Whoever waits must not hear of it during his call.
-    if (written === lot.length) queueMicrotask(() => this.#appended(file, lot));
+    if (written === lot.length) atEndOfTurn(() => this.#appended(file, lot), true);
     else this.#put(file, lot, written);
     return true;
   }

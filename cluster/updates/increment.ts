@@ -1,5 +1,7 @@
 /** `INCR` and its like. Also changes of the expiry of a counter. */
 
+import { sharedCopyOf } from '../short-bytes.js';
+import { type ActorId, readActor } from '../version/actor.js';
 import { type ObjectBytes, SIBLING_HEADER_BYTES, siblingExpiryMs, siblingKind } from '../version/codec.js';
 import { decodeCollection } from '../version/collection.js';
 import { timedCollection } from '../version/collection-expiry.js';
@@ -16,7 +18,7 @@ import { countedOn, type FoldedSibling, startingAt } from '../version/counter-fo
 import { type Decimal, decimalText, isInt64, parseDecimal, parseInteger, unitsAt } from '../version/decimal.js';
 import { siblingCount, siblingEnd, siblingsOffset, type Written } from '../version/encoded.js';
 import { COLLECTION, COUNTER } from '../version/kinds.js';
-import { isLive } from '../version/object.js';
+import { type Dot, isLive } from '../version/object.js';
 import { MalformedFields } from '../wire/byte-fields.js';
 import { type Applying, type ChangeKind, type ChangeOutcome, changed, refused, WRONG_TYPE } from './held.js';
 
@@ -130,17 +132,34 @@ function isCounter(object: ObjectBytes, nowMs: number): boolean {
   return epochCounterIn(object, at + SIBLING_HEADER_BYTES) !== Number.POSITIVE_INFINITY;
 }
 
+/** The encoded counter from which the last missing key has started. */
+let zero: { readonly actor: ActorId; readonly epoch: Dot; readonly bytes: Buffer } | undefined;
+
+function zeroCounter(actor: ActorId, epoch: Dot): Buffer {
+  if (zero?.actor !== actor || zero.epoch.counter !== epoch.counter || zero.epoch.actor !== epoch.actor) {
+    zero = { actor, epoch, bytes: encodeCounter(increment(startingAt(epoch), actor, { units: 0n, scale: 0 })) };
+  }
+  return zero.bytes;
+}
+
 /** Adds to a counter without decoding it, by the actor of these bytes. Undefined: `applyChange` has to work it out. */
 export function incrementQuickly(
   local: ObjectBytes | null,
   { by }: Increment,
   actor: Buffer,
   nowMs: number,
+  absentEpoch?: Dot,
 ): ChangeOutcome | undefined {
-  if (by.scale !== 0 || local === null || !isCounter(local, nowMs)) return undefined;
-  const at = siblingsOffset(local);
-  const value = addToCounter(local, at + SIBLING_HEADER_BYTES, siblingEnd(local, at), actor, Number(by.units));
-  if (value === undefined) return undefined;
-  const written = { tombstone: false, kind: COUNTER, expiryMs: siblingExpiryMs(local, at), value };
-  return changed(value.subarray(1, 1 + value[0]), [written]);
+  if (by.scale !== 0) return undefined;
+  let value: Buffer | undefined;
+  let expiryMs = 0;
+  if (local !== null && isCounter(local, nowMs)) {
+    const at = siblingsOffset(local);
+    value = addToCounter(local, at + SIBLING_HEADER_BYTES, siblingEnd(local, at), actor, Number(by.units));
+    expiryMs = siblingExpiryMs(local, at);
+  } else if (local === null && absentEpoch !== undefined) {
+    const start = zeroCounter(readActor(actor, 0), absentEpoch);
+    value = addToCounter(start, 0, start.length, actor, Number(by.units));
+  }
+  return value && changed(sharedCopyOf(value, 1, 1 + value[0]), [{ tombstone: false, kind: COUNTER, expiryMs, value }]);
 }

@@ -16,6 +16,7 @@
  * go of the values that have expired.
  */
 import assert from 'node:assert';
+import { partOf } from '../short-bytes.js';
 import { ACTOR_BYTES, type ActorId, readActor } from './actor.js';
 import { VALUE_KINDS } from './kinds.js';
 import { newerDotFirst, type Sibling, type VersionedObject, type VersionVector } from './object.js';
@@ -151,7 +152,7 @@ export function siblingsIn(bytes: ObjectBytes): Sibling[] {
     const tombstone = siblingIsTombstone(bytes, at);
     const kind = siblingKind(bytes, at);
     const expiryMs = siblingExpiryMs(bytes, at);
-    const value = bytes.subarray(valueAt, valueEnd);
+    const value = partOf(bytes, valueAt, valueEnd);
     siblings.push(kind === undefined ? { dot, tombstone, expiryMs, value } : { dot, tombstone, kind, expiryMs, value });
     at = valueEnd;
   }

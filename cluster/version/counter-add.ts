@@ -2,6 +2,8 @@
  * HOT PATH. Adds to an encoded counter (`counter.ts` draws it) without decoding it. Only for whole numbers that are safe
  * integers, and an actor that has added to the counter before: that is, for nearly all increments.
  */
+
+import { allocBytes } from '../short-bytes.js';
 import { ACTOR_BYTES } from './actor.js';
 import { copyShort, readWord } from './words.js';
 
@@ -37,14 +39,13 @@ export function addToCounter(bytes: Buffer, start: number, end: number, actor: B
   const totalEnd = endOf(bytes, totalAt);
   if (totalEnd - totalAt - 1 > SAFE_BYTES) return undefined;
   let total = Math.abs(by);
-  for (let i = totalEnd - 1, unit = 256 ** (totalEnd - totalAt - 2); i > totalAt; i--, unit /= 256)
-    total += bytes[i] * unit;
+  for (let i = totalAt + 1, unit = 1; i < totalEnd; i++, unit *= 256) total += bytes[i] * unit;
   if (total > TOTAL_MAX) return undefined;
 
   const text = `${sum}`;
   let totalBytes = 0;
   for (let rest = total; rest > 0; rest = Math.floor(rest / 256)) totalBytes++;
-  const after = Buffer.allocUnsafe(1 + text.length + (totalAt - header) + 1 + totalBytes + (end - totalEnd));
+  const after = allocBytes(1 + text.length + (totalAt - header) + 1 + totalBytes + (end - totalEnd));
   after[0] = text.length;
   for (let i = 0; i < text.length; i++) after[1 + i] = text.charCodeAt(i);
   let to = 1 + text.length;

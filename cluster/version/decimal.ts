@@ -3,6 +3,7 @@
  * point, as many as `INCRBYFLOAT` prints.
  */
 import { binaryText } from '../short-bytes.js';
+import { safeInteger } from './counter-add.js';
 
 /** Digits after the point; 0 for integers. */
 export type Scale = 0 | 17;
@@ -16,6 +17,7 @@ export interface Decimal {
 const FRACTION_DIGITS = 17;
 const ONE = 10n ** 17n;
 const INT64_MAX = 2n ** 63n - 1n;
+const DIGIT_ZERO = 0x30;
 const INT64_MIN = -(2n ** 63n);
 /** Larger exponents are refused before their digits are written out. */
 const EXPONENT_MAX = 400;
@@ -29,6 +31,8 @@ const TEXT_BYTES_MAX = 5119;
  */
 export function parseInteger(text: Buffer): bigint | undefined {
   if (text.length === 0 || text.length > 20) return undefined;
+  const short = text[0] > DIGIT_ZERO || text.length === 1 ? safeInteger(text) : undefined;
+  if (short !== undefined) return BigInt(short);
   const digits = binaryText(text);
   if (!/^(?:0|-?[1-9]\d*)$/.test(digits)) return undefined;
   const value = BigInt(digits);

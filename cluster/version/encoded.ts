@@ -3,6 +3,7 @@
  * sibling, few clock entries) allocate at most the result. The rest uses the model in `object.ts`.
  */
 
+import { allocBytes, partOf } from '../short-bytes.js';
 import { ACTOR_BYTES, type ActorId, readActor } from './actor.js';
 import {
   CLOCK_ENTRY_BYTES,
@@ -51,7 +52,7 @@ export function objectLength(object: ObjectBytes): number {
 /** The object alone, without bytes that follow it. */
 export function objectAlone(object: ObjectBytes): ObjectBytes {
   const length = objectLength(object);
-  return length === object.length ? object : object.subarray(0, length);
+  return length === object.length ? object : partOf(object, 0, length);
 }
 
 /**
@@ -96,12 +97,12 @@ export function shownValueBytes(object: ObjectBytes, offset: number): number {
 /** The value of the sibling at `offset` for clients, as a slice of the object. */
 export function siblingValue(object: ObjectBytes, offset: number): Buffer {
   const start = shownValueStart(object, offset);
-  return object.subarray(start, start + shownValueBytes(object, offset));
+  return partOf(object, start, start + shownValueBytes(object, offset));
 }
 
 /** All that is stored as the value of the sibling at `offset`, as a slice of the object. */
 export function storedValue(object: ObjectBytes, offset: number): Buffer {
-  return object.subarray(offset + SIBLING_HEADER_BYTES, siblingEnd(object, offset));
+  return partOf(object, offset + SIBLING_HEADER_BYTES, siblingEnd(object, offset));
 }
 
 /** The dot of the newest sibling, or of nothing. */
@@ -134,6 +135,12 @@ export function clockEntryCount(object: ObjectBytes): number {
   return object[1];
 }
 
+/** The counter of this actor (8 bytes) in the clock, or 0. */
+export function clockCounter(object: ObjectBytes, actor: Buffer): number {
+  const at = findActor(object, actor);
+  return at < 0 ? 0 : readU64(object, at + ACTOR_BYTES);
+}
+
 /** Whether the clock has an entry of this actor (8 bytes). */
 export function clockHasActor(object: ObjectBytes, actor: Buffer): boolean {
   return findActor(object, actor) >= 0;
@@ -157,7 +164,7 @@ export function encodeReplacing(
   memory?: Buffer,
 ): ObjectBytes {
   const length = replacingBytes(current, actor, written);
-  const bytes = memory === undefined ? Buffer.allocUnsafe(length) : memory.subarray(0, length);
+  const bytes = memory === undefined ? allocBytes(length) : memory.subarray(0, length);
   writeReplacing(bytes, current, actor, counter, written);
   return bytes;
 }

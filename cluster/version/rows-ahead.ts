@@ -36,5 +36,5 @@ export function isHidden(hidden: VersionVector, dot: Dot): boolean {
 
 /** Whether the row waits for its head. */
 export function waits(hidden: VersionVector, { actor, counter }: Dot): boolean {
-  return actor.startsWith(AHEAD) && (hidden.get(actor) ?? 0) < counter - 1;
+  return actor[0] === AHEAD[0] && actor.startsWith(AHEAD) && (hidden.get(actor) ?? 0) < counter - 1;
 }

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../ports/clock.js';
 import type { Timer, Timers } from '../ports/timers.js';
-import { type Address, isElement, type KeyMark, ownerOf } from '../ring/address.js';
+import { type Address, addressName, isElement, type KeyMark, ownerOf } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { CollectionType } from '../version/collection.js';
 import { FORGET_MS, TELL_AGAIN_MS } from './limits.js';
@@ -89,7 +89,7 @@ export class LeadLines {
 
   #written(key: KeyMark): void {
     const { db, key: owner } = isElement(key) ? ownerOf(key) : key;
-    const lines = this.#keys.get(String.fromCharCode(db) + owner);
+    const lines = this.#keys.get(addressName(db, owner));
     for (const line of lines?.byKind.values() ?? []) {
       line.written();
       void this.#callNext(lines as LinesByKind, line);

@@ -20,7 +20,7 @@ export class BatchedWriter {
     if (this.isWorthHolding()) {
       this.heldTurns++;
       this.framesOfTurn = 0;
-      this.timers.endOfTurn(this.atEndOfTurn, true);
+      this.timers.endOfTurn(this.atEndOfTurn);
       return;
     }
     this.scheduled = false;

@@ -5,6 +5,7 @@
  * reads are collected, and passed on once all ready sockets have been read (`ports/node-timers.ts`).
  */
 import net from 'node:net';
+import { BufferView } from '../buffer-view.js';
 import { afterReads } from '../ports/node-timers.js';
 
 /** libuv also asks for this many bytes at a time. */
@@ -25,42 +26,40 @@ const GATHERED_BYTES = 256 * 1024;
 
 type Received = (bytes: Buffer) => void;
 
-const memory = Buffer.allocUnsafeSlow(READ_BYTES);
-
-/** Collected reads: their bytes one after the other, and for each read its receiver and its end. */
-const gathered = Buffer.allocUnsafeSlow(GATHERED_BYTES);
-const hearers: Received[] = [];
+/** The memory that sockets read into, followed by the collected reads. Each of these has a receiver and an end offset. */
+const gathered = Buffer.allocUnsafeSlow(READ_BYTES + GATHERED_BYTES);
+const memory = gathered.subarray(0, READ_BYTES);
+const gatheredMemory = gathered.buffer;
+const hearers: (Received | undefined)[] = [];
 const ends: number[] = [];
+let count = 0;
 let isHandingOn = false;
 
 /** Passes on all collected reads in their order. */
 function handOn(): void {
-  if (isHandingOn || hearers.length === 0) return;
+  if (isHandingOn || count === 0) return;
   isHandingOn = true;
-  let start = 0;
-  for (let i = 0; i < hearers.length; i++) {
-    const end = ends[i] ?? start;
-    hearers[i]?.(gathered.subarray(start, end));
-    start = end;
+  for (let i = 0, start = READ_BYTES; i < count; start = ends[i++]) {
+    hearers[i]?.(new BufferView(gatheredMemory, start, ends[i] - start));
+    hearers[i] = undefined;
   }
-  hearers.length = 0;
-  ends.length = 0;
+  count = 0;
   isHandingOn = false;
 }
 
 /** `memory` has this many bytes for `received`. */
 function take(received: Received, length: number): void {
-  const at = ends.at(-1) ?? 0;
-  if (length > SHORT_READ_BYTES || at + length > GATHERED_BYTES) {
+  const at = count === 0 ? READ_BYTES : ends[count - 1];
+  if (length > SHORT_READ_BYTES || at + length > gathered.length) {
     // Earlier reads may be from the same socket.
     handOn();
     received(memory.subarray(0, length));
     return;
   }
-  if (hearers.length === 0) afterReads(handOn);
-  memory.copy(gathered, at, 0, length);
-  hearers.push(received);
-  ends.push(at + length);
+  if (count === 0) afterReads(handOn);
+  gathered.copyWithin(at, 0, length);
+  hearers[count] = received;
+  ends[count++] = at + length;
 }
 
 function sharedReads(received: Received): net.OnReadOpts {

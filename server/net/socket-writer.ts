@@ -81,13 +81,16 @@ export interface Flushable {
 export class FlushQueue {
   private dirty: Flushable[] = [];
   private spare: Flushable[] = [];
+  private isFlushing = false;
   private readonly flushAll = (): void => {
     this.share.turnEnded();
     const due = this.dirty;
     this.dirty = this.spare;
     this.spare = due;
+    this.isFlushing = true;
     for (const flushable of due) flushable.flush();
-    due.length = 0;
+    this.isFlushing = false;
+    while (due.length > 0) due.pop();
   };
 
   /** `share`: is told when a turn has ended. */
@@ -98,7 +101,7 @@ export class FlushQueue {
 
   /** Adds a writer, at most once until it is flushed. What is added during a flush waits for the next turn. */
   add(flushable: Flushable): void {
-    if (this.dirty.length === 0) this.timers.endOfTurn(this.flushAll);
+    if (this.dirty.length === 0) this.timers.endOfTurn(this.flushAll, !this.isFlushing);
     this.dirty.push(flushable);
   }
 }

@@ -1,4 +1,6 @@
 /** HOT PATH: short things are written byte by byte, which in V8 is cheaper than a call into the Buffer's own code. */
+
+import { writeText } from '../../cluster/short-bytes.js';
 import { doubleText } from './number-text.js';
 import { LOOP_BYTES_MAX, ReplyMemory } from './reply-memory.js';
 
@@ -62,7 +64,8 @@ export class ReplyBuffer extends ReplyMemory {
   }
 
   integer(value: number | bigint): void {
-    if (typeof value === 'number' && value >= 0 && value <= INT32_MAX) this.header(INTEGER, value);
+    const number = Number(value);
+    if (number >= 0 && number <= INT32_MAX) this.header(INTEGER, number);
     else this.line(INTEGER, String(value), 'latin1');
   }
 
@@ -78,6 +81,14 @@ export class ReplyBuffer extends ReplyMemory {
     this.reserve(HEADER_BYTES_MAX + end - start + 2);
     this.header(BULK, end - start);
     this.copyIn(bytes, start, end);
+    this.endLine();
+  }
+
+  /** A bulk string from a binary string. */
+  bulkBinary(text: string): void {
+    this.header(BULK, text.length);
+    const at = this.claim(text.length);
+    writeText(text, this.bytes, at);
     this.endLine();
   }
 
@@ -131,7 +142,7 @@ export class ReplyBuffer extends ReplyMemory {
   /** A number that is written in another way than `double` does. */
   decimal(text: string): void {
     if (this.resp === 3) this.line(DOUBLE, text, 'latin1');
-    else this.bulkText(text);
+    else this.bulkBinary(text);
   }
 
   boolean(value: boolean): void {

@@ -1,5 +1,5 @@
 /** HOT PATH. */
-import { copyOf, sharedCopyOf } from '../../cluster/short-bytes.js';
+import { copyBytes, copyOf, partOf, sharedCopyOf } from '../../cluster/short-bytes.js';
 import { spareMemory } from '../../cluster/spare-memory.js';
 import {
   REPLY_BUFFERS_KEPT,
@@ -52,7 +52,7 @@ export abstract class ReplyMemory {
   first(): Buffer {
     const { chunks } = this;
     if ((chunks === undefined || chunks.length === 0) && this.filled <= REPLY_CHUNK_BYTES) {
-      return this.bytes.subarray(0, this.filled);
+      return partOf(this.bytes, 0, this.filled);
     }
     return (chunks === undefined || chunks.length === 0 ? this.seal() : chunks).first();
   }
@@ -135,14 +135,8 @@ export abstract class ReplyMemory {
   }
 
   protected copyIn(source: Uint8Array, start: number, end: number): void {
-    const count = end - start;
-    let at = this.claim(count);
-    const bytes = this.bytes;
-    if (count <= LOOP_BYTES_MAX) {
-      for (let i = start; i < end; i++) bytes[at++] = source[i] ?? 0;
-    } else {
-      bytes.set(start === 0 && end === source.length ? source : source.subarray(start, end), at);
-    }
+    const at = this.claim(end - start);
+    copyBytes(source, start, end, this.bytes, at);
   }
 
   /** Reserves `count` bytes and counts them as written. Returns their offset. */

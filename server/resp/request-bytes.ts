@@ -1,4 +1,6 @@
 /** HOT PATH (`RequestMemory`). The bytes of requests: complete ones, and those that still arrive. */
+
+import { partOf } from '../../cluster/short-bytes.js';
 import { SPARE_BYTES_MIN, type SpareBlock, spareMemory } from '../../cluster/spare-memory.js';
 import { GATHER_BYTES_INITIAL, GATHER_BYTES_MAX, PIECE_BYTES_KEPT } from './limits.js';
 
@@ -109,8 +111,8 @@ export class RequestMemory {
     }
     const from = this.#used;
     this.#used += length;
-    bytes.copy(this.#piece, from);
-    return this.#piece.subarray(from, this.#used);
+    this.#piece.set(bytes, from);
+    return partOf(this.#piece, from, this.#used);
   }
 }
 

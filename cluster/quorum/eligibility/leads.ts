@@ -18,8 +18,9 @@ import type { Routes } from '../../placement/routes.js';
 import type { Target } from '../../placement/target.js';
 import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
-import { Address } from '../../ring/address.js';
+import { Address, parseAddressName } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
+import { bytesOfText } from '../../short-bytes.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
 import { readable } from '../../wire/byte-fields.js';
 import { NOTICE_MS } from '../../wire/limits.js';
@@ -463,8 +464,8 @@ export class Leads implements KnowsLeads {
   /** By the name of its address. */
   #leadOfKey(name: string): Target | undefined {
     const { placementOf, routes } = this.#around;
-    const key = Buffer.from(name.slice(1), 'latin1');
-    return this.leadOf(placementOf(Address.of(name.charCodeAt(0), key, routes.partitionCount)));
+    const { db, key } = parseAddressName(name);
+    return this.leadOf(placementOf(Address.of(db, bytesOfText(key), routes.partitionCount)));
   }
 
   /** Others may lead its keys by now. They say so when they are told. */
