@@ -66,7 +66,10 @@ export interface DataType<T = unknown> {
 
 /** The clock of a one-row collection after a write with `dot`. */
 export function clockAfter({ newest, seen }: KeyHeld, dot: Dot): VersionVector {
-  return new Map(newest?.kind === COLLECTION ? collectionClock(newest.value) : seen).set(dot.actor, dot.counter);
+  return (newest?.kind === COLLECTION ? collectionClock(newest.value) : new Map(seen.size > 0 ? seen : undefined)).set(
+    dot.actor,
+    dot.counter,
+  );
 }
 
 /** One step of a scan: the names from `from` up to `to`, and the cursor that follows. */

@@ -1,5 +1,6 @@
 /** HOT PATH. The writes to one live value since its last commit: the undo log, and the source of the rows to write. */
 
+import { copyOf } from '../short-bytes.js';
 import type { Element } from '../version/collection.js';
 import type { Dot } from '../version/object.js';
 import type { Sums } from '../version/sums.js';
@@ -61,7 +62,7 @@ export class ElementLog {
 
   /** Logs a write, and returns the new element. `before` is the element that it replaces. */
   element(name: string, given: Buffer, expiryMs = 0, sums?: Sums, before?: Element): Element {
-    const value = this.copiesValues && given.length > 0 ? Buffer.from(given) : given;
+    const value = this.copiesValues && given.length > 0 ? copyOf(given) : given;
     const { dot } = this;
     const after: Element = sums === undefined ? { name, value, dot, expiryMs } : { name, value, dot, expiryMs, sums };
     if (expiryMs !== 0) this.hasExpiries = true;

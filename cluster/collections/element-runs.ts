@@ -7,6 +7,7 @@
  */
 import { UNPACKED_MAX } from '../packed/packed-elements.js';
 import { PackedMap, type Packing } from '../packed/packed-map.js';
+import { allocBytes, textOf } from '../short-bytes.js';
 import type { ActorId } from '../version/actor.js';
 import {
   type CollectionType,
@@ -22,9 +23,6 @@ import { COLLECTION } from '../version/kinds.js';
 import type { VersionVector } from '../version/object.js';
 import { LOOSE_RUNS_MAX, RUN_BYTES_MAX, RUN_ELEMENT_BYTES } from './limits.js';
 
-/** What a row becomes: its name and its value. */
-export type RowWritten = readonly [row: string, written: Written];
-
 /** The elements of a row, as it was read. */
 export interface RowRead {
   readonly elements: readonly Element[];
@@ -36,6 +34,8 @@ interface Run {
   /** There are so few that they are looked through. */
   elements: readonly Element[];
   readonly clock: Map<ActorId, number>;
+  /** Its encoding, if this node has written it. */
+  bytes?: Buffer | undefined;
 }
 
 /** Stands for the row of an element that shares it with no other. */
@@ -50,21 +50,21 @@ const ROW_NAMES: Packing<string> = {
     if (row === ALONE) return NOTHING;
     let shared = 0;
     while (shared < SHARED_MAX && shared < row.length && row.charCodeAt(shared) === name.charCodeAt(shared)) shared++;
-    const bytes = Buffer.allocUnsafe(1 + row.length - shared);
+    const bytes = allocBytes(1 + row.length - shared);
     bytes[0] = shared;
     for (let at = shared; at < row.length; at++) bytes[1 + at - shared] = row.charCodeAt(at);
     return bytes;
   },
-  unpack: (bytes, name) => (bytes.length === 0 ? ALONE : name.slice(0, bytes[0]) + bytes.toString('latin1', 1)),
+  unpack: (bytes, name) => (bytes.length === 0 ? ALONE : name.slice(0, bytes[0]) + textOf(bytes, 1)),
 };
 
 const RUNS: Packing<Run> = {
   looseMax: LOOSE_RUNS_MAX,
   // The type makes no difference to the bytes of the elements.
-  pack: ({ elements, clock }) => encodeCollection({ type: 'list', clock, elements }),
+  pack: ({ elements, clock, bytes }) => bytes ?? encodeCollection({ type: 'list', clock, elements }),
   unpack(bytes) {
     const { elements, clock } = decodeCollection(bytes);
-    return { elements, clock: new Map(clock) };
+    return { elements, clock: new Map(clock), bytes };
   },
 };
 
@@ -107,15 +107,12 @@ export class ElementRuns {
     return changes;
   }
 
-  /**
-   * The rows that changes of elements change, which from now on count as written. `writeAlone` writes an element to its own row; undefined: it
-   * is deleted.
-   */
+  /** Reports the rows that these changes alter, which count as written from now on: those of a single element, and runs. */
   changed(
     changes: ReadonlyMap<string, Element | undefined>,
-    writeAlone: (element: Element | undefined) => Written,
-  ): RowWritten[] {
-    const rows: RowWritten[] = [];
+    writeAlone: (element: Element | undefined, row: string) => void,
+    writeRun: (row: string, written: Written) => void,
+  ): void {
     const runs = new Map<string, Run>();
     const added: Element[] = [];
     for (const [name, element] of changes) {
@@ -126,34 +123,41 @@ export class ElementRuns {
         continue;
       }
       if (element === undefined) this.#rows.delete(name);
-      if (row === ALONE) rows.push([name, writeAlone(element)]);
-      else {
-        const run = runs.get(row) ?? this.#runs.get(row) ?? { elements: [], clock: new Map() };
-        const others = run.elements.filter((other) => other.name !== name);
-        run.elements = element === undefined ? others : [...others, element];
-        if (element !== undefined) note(run.clock, element);
-        runs.set(row, run);
-      }
+      if (row === ALONE) writeAlone(element, name);
+      else if (!runs.has(row)) runs.set(row, this.#runs.get(row) ?? { elements: [], clock: new Map() });
     }
-    for (const [row, run] of runs) {
-      rows.push([row, writtenRun(this.type, run.elements, run.clock)]);
-      if (run.elements.length === 0) this.#runs.delete(row);
-      else this.#runs.set(row, run);
-    }
+    for (const [row, run] of runs) writeRun(row, this.#update(row, run, changes));
     for (const some of together(this.type, added)) {
-      const [first] = some;
-      const row = first.name;
+      const row = some[0].name;
       if (some.length === 1) {
         this.#rows.set(row, ALONE);
-        rows.push([row, writeAlone(first)]);
-      } else rows.push([row, writtenRun(this.type, some, this.#begin(row, some).clock)]);
+        writeAlone(some[0], row);
+      } else writeRun(row, this.#encoded(this.#begin(row, some)));
     }
-    return rows;
+  }
+
+  #update(row: string, run: Run, changes: ReadonlyMap<string, Element | undefined>): Written {
+    const elements: Element[] = [];
+    for (const before of run.elements) {
+      const element = changes.has(before.name) ? changes.get(before.name) : before;
+      if (element !== undefined) elements.push(element);
+      if (element !== undefined && element !== before) note(run.clock, element);
+    }
+    run.elements = elements;
+    if (elements.length === 0) this.#runs.delete(row);
+    else this.#runs.set(row, run);
+    return this.#encoded(run);
+  }
+
+  #encoded(run: Run): Written {
+    const written = writtenRun(this.type, run.elements, run.clock);
+    run.bytes = written.value;
+    return written;
   }
 
   /** `clock`: all writes that it has seen besides those of its elements. */
   #begin(row: string, elements: readonly Element[], clock?: VersionVector): Run {
-    const run: Run = { elements, clock: new Map(clock) };
+    const run: Run = { elements, clock: new Map(clock), bytes: undefined };
     for (const element of elements) {
       this.#rows.set(element.name, row);
       note(run.clock, element);
@@ -168,19 +172,30 @@ function note(clock: Map<ActorId, number>, { dot }: Element): void {
 }
 
 /** The value of a run. Without elements it is deleted, and its row still says what it has seen. */
-export function writtenRun(type: CollectionType, elements: readonly Element[], clock: VersionVector): Written {
+export function writtenRun(
+  type: CollectionType,
+  elements: readonly Element[],
+  clock: VersionVector,
+): Written & { readonly value: Buffer } {
   if (elements.length === 0) return { tombstone: true, expiryMs: 0, value: encodeSeen(clock) };
   return {
     tombstone: false,
     kind: COLLECTION,
     expiryMs: 0,
-    value: encodeCollection({ type, clock, elements: elements.toSorted(byName) }),
+    value: encodeCollection({ type, clock, elements: sortedByName(elements) }),
   };
 }
 
 /** The order of lists and streams. */
 export function byName(a: Element, b: Element): number {
   return a.name < b.name ? -1 : 1;
+}
+
+/** Most are in order already, and starting a sort costs more than checking that. */
+function sortedByName(elements: readonly Element[]): readonly Element[] {
+  for (let at = 1; at < elements.length; at++)
+    if (elements[at].name < elements[at - 1].name) return elements.toSorted(byName);
+  return elements;
 }
 
 /** Of a list. A run with elements of both its ends would reach over all others (`census/runs.ts`). */
@@ -197,7 +212,7 @@ export function together(type: CollectionType, elements: Element[]): Element[][]
   const mayJoin = ({ name }: Element): boolean => type === 'list' || name.startsWith(STREAM_ENTRY);
   const groups: Element[][] = [];
   let bytes = RUN_BYTES_MAX;
-  for (const element of elements.sort(byName)) {
+  for (const element of sortedByName(elements)) {
     const more = mayJoin(element) ? RUN_ELEMENT_BYTES + element.name.length + element.value.length : RUN_BYTES_MAX;
     bytes += more;
     const before = groups.at(-1)?.at(-1);

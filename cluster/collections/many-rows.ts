@@ -7,9 +7,9 @@ import assert from 'node:assert/strict';
 import { ChangedRows } from '../census/changed-rows.js';
 import type { Elements } from '../replica/elements.js';
 import type { Address } from '../ring/address.js';
+import { hasSameBytes } from '../short-bytes.js';
 import type { Element } from '../version/collection.js';
 import type { Written } from '../version/encoded.js';
-import { COLLECTION } from '../version/kinds.js';
 import type { LargeHead } from '../version/large-collection.js';
 import { decodeHead } from '../version/large-collection.js';
 import type { DataType, Gap, KeyHeld } from './data-type.js';
@@ -122,7 +122,8 @@ export class ManyRows extends LiveValue {
 
   /** Whether it was loaded under this header, and the replica still reports every change of its rows. */
   belongsTo({ newest, flushedUpTo }: KeyHeld, elements: Elements): boolean {
-    if (flushedUpTo !== this.flushedUpTo || newest?.value.equals(this.headValue) !== true) return false;
+    if (flushedUpTo !== this.flushedUpTo || newest === undefined || !hasSameBytes(newest.value, this.headValue))
+      return false;
     return elements.isFollowed(this.address, this.changed);
   }
 
@@ -161,14 +162,13 @@ export class ManyRows extends LiveValue {
   dirtyRows(changes: ElementChanges): DirtyRow[] {
     const { address, runs } = this;
     if (this.log.hasExpiries) this.expiries.add(changes.values());
-    const row = (name: string, written: Written): DirtyRow => {
-      const isOwnRow = written.kind !== COLLECTION;
-      const counter = isOwnRow ? changes.get(name)?.dot.counter : undefined;
-      return { address: address.element(name), name, written, counter };
-    };
     const rows: DirtyRow[] = [];
-    if (runs === undefined) for (const [name, element] of changes) rows.push(row(name, writtenAlone(element)));
-    else for (const [name, written] of runs.changed(changes, writtenAlone)) rows.push(row(name, written));
+    const add = (name: string, written: Written, element?: Element): void => {
+      rows.push({ address: address.element(name), name, written, counter: element?.dot.counter });
+    };
+    const addAlone = (element: Element | undefined, name: string): void => add(name, writtenAlone(element), element);
+    if (runs === undefined) changes.forEach(addAlone);
+    else runs.changed(changes, addAlone, add);
     return rows;
   }
 }

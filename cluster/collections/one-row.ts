@@ -2,6 +2,7 @@
 
 import { inParts } from '../in-parts.js';
 import type { Address } from '../ring/address.js';
+import { hasSameBytes } from '../short-bytes.js';
 import type { ObjectBytes } from '../version/codec.js';
 import type { Element } from '../version/collection.js';
 import type { Written } from '../version/encoded.js';
@@ -12,7 +13,6 @@ import type { DotSource } from './element-log.js';
 import { ElementLog, NO_DOTS } from './element-log.js';
 import {
   CACHE_TRIMMED_SHARE,
-  CACHED_ROW_BYTES_MIN,
   CACHED_ROW_COMMITS_MAX,
   CACHED_ROW_OVERHEAD_BYTES,
   OPEN_ELEMENT_BYTES,
@@ -33,10 +33,8 @@ export class OneRow extends LiveValue {
     this.held = held;
   }
 
-  /** Undefined: the key holds another type. */
-  static open(type: DataType, held: KeyHeld, dots: DotSource): OneRow | undefined {
-    const { newest } = held;
-    const isCached = type.name !== undefined && newest !== undefined && newest.value.length >= CACHED_ROW_BYTES_MIN;
+  /** Undefined: the key holds another type. `isCached`: the value may stay decoded after its batch. */
+  static open(type: DataType, held: KeyHeld, dots: DotSource, isCached = false): OneRow | undefined {
     const log = new ElementLog(dots, isCached);
     const value = type.open(held, log);
     if (value === undefined) return undefined;
@@ -74,16 +72,17 @@ export class OneRow extends LiveValue {
 }
 
 interface CachedRow {
-  readonly live: OneRow;
+  /** Undefined while a batch uses it, and if that has not returned it. */
+  live: OneRow | undefined;
   /** The key's object, of which `live` is the decoded form. */
-  readonly object: ObjectBytes;
-  readonly bytes: number;
+  object: ObjectBytes;
+  bytes: number;
 }
 
 /** An entry is used only if the key's object is still the same, so other writes to the replica need not invalidate it. */
 export class OneRowCache {
   readonly #bytesMax: () => number;
-  /** By address name, the least recently used first. */
+  /** By address name, the oldest first. A hot entry that is evicted is only decoded once more. */
   readonly #entries = new Map<string, CachedRow>();
   #bytes = 0;
 
@@ -95,13 +94,13 @@ export class OneRowCache {
     return this.#bytes;
   }
 
-  /** Removes the entry, and returns its value if that is still what `object` decodes to. */
+  /** Takes the value out of its entry, and returns it if that is still what `object` decodes to. */
   checkOut({ name }: Address, object: ObjectBytes, held: KeyHeld, dots: DotSource): OneRow | undefined {
     const entry = this.#entries.get(name);
-    if (entry === undefined) return undefined;
-    this.#remove(name, entry);
+    if (entry?.live === undefined) return undefined;
     const { live } = entry;
-    if (live.held.flushedUpTo !== held.flushedUpTo || !entry.object.equals(object)) return undefined;
+    entry.live = undefined;
+    if (live.held.flushedUpTo !== held.flushedUpTo || !hasSameBytes(entry.object, object)) return undefined;
     live.held = held;
     live.log.source = dots;
     return live;
@@ -113,21 +112,26 @@ export class OneRowCache {
     if (live.isChanged) live.commits++;
     // Written values are scattered over shared buffers. Decoding again from time to time releases those.
     if (!log.copiesValues || log.hasExpiries || live.commits > CACHED_ROW_COMMITS_MAX) return;
-    if (siblingCount(object) !== 1 || this.#entries.has(name)) return;
-    log.clear();
+    if (siblingCount(object) !== 1) return;
+    if (live.isChanged) log.clear();
     log.source = NO_DOTS;
     const bytes = CACHED_ROW_OVERHEAD_BYTES + 3 * object.length + live.size * OPEN_ELEMENT_BYTES;
-    this.#entries.set(name, { live, object, bytes });
-    this.#bytes += bytes;
-    if (this.#bytes <= this.#bytesMax()) return;
-    for (const [oldest, entry] of this.#entries) {
-      this.#remove(oldest, entry);
-      if (this.#bytes <= this.#bytesMax() * CACHE_TRIMMED_SHARE) return;
+    const entry = this.#entries.get(name);
+    this.#bytes += bytes - (entry?.bytes ?? 0);
+    if (entry === undefined) this.#entries.set(name, { live, object, bytes });
+    else {
+      entry.live = live;
+      entry.object = object;
+      entry.bytes = bytes;
     }
+    if (this.#bytes > this.#bytesMax()) this.#trim();
   }
 
-  #remove(name: string, { bytes }: CachedRow): void {
-    this.#entries.delete(name);
-    this.#bytes -= bytes;
+  #trim(): void {
+    for (const [oldest, { bytes }] of this.#entries) {
+      this.#entries.delete(oldest);
+      this.#bytes -= bytes;
+      if (this.#bytes <= this.#bytesMax() * CACHE_TRIMMED_SHARE) return;
+    }
   }
 }

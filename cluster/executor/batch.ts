@@ -66,8 +66,7 @@ export class Batch {
   readonly around: BatchDependencies;
   /** By address name. */
   readonly slots = new Map<string, Slot>();
-  /** The locks at this node. */
-  readonly locks: LockSet;
+  #locks: LockSet | undefined;
   /** Set once other nodes take part, as leaders or as voters on strict keys. */
   remote: RemoteLocks | undefined;
   strict: StrictTransaction | undefined;
@@ -77,7 +76,8 @@ export class Batch {
   readonly #isOfTick: boolean;
   readonly #undo: Undo[] = [];
   #assumptions: Assumptions | undefined;
-  #durability: KeyspaceRow['durability'] | undefined;
+  /** The keyspace of the first key that was locked without waiting. */
+  #keyspace: KeyspaceRow | undefined;
   readonly #startedUs: number;
   /** When the leaders were last asked whether the locks hold, and when all had last confirmed it. */
   #renewedUs: number;
@@ -86,9 +86,15 @@ export class Batch {
   constructor(around: BatchDependencies, isOfTick = false) {
     this.around = around;
     this.#isOfTick = isOfTick;
-    this.locks = new LockSet(around);
+
     if (isOfTick) around.table.tick = { keys: this.slots, adopt: (address) => this.locks.adopt(address) };
     this.#startedUs = this.#renewedUs = this.#confirmedUs = around.quorum.world.clock.monotonicUs();
+  }
+
+  /** The locks in this node's table. The batch of a tick rarely has any. */
+  get locks(): LockSet {
+    this.#locks ??= new LockSet(this.around);
+    return this.#locks;
   }
 
   /** Whether it is the batch of the running tick, and its locks are not in the table yet. */
@@ -104,7 +110,7 @@ export class Batch {
   /** Releases the local locks of a batch that has written nothing that this replica lacks. */
   unlock(): void {
     if (this.isInTick) this.around.table.tick = undefined;
-    this.locks.unlock();
+    (this.#isOfTick ? this.#locks : this.locks)?.unlock();
   }
 
   /** Locks a key without waiting, if this node is its only replica and has it in memory. */
@@ -121,13 +127,14 @@ export class Batch {
   /** This node, if it is the key's only replica and leader, and the batch has room for the key. */
   #soleReplica(address: Address): Target | undefined {
     const { quorum, strict } = this.around;
-    const { durability, n } = quorum.keyspaces.ofRow(address);
-    const placement = quorum.routes.placement(address.partition, n);
+    const keyspace = quorum.keyspaces.ofRow(address);
+    const placement = quorum.routes.placement(address.partition, keyspace.n);
     if (!placement.isPrimary || placement.written > 1 || this.slots.size >= TRANSACTION_KEYS_MAX) return undefined;
-    if (this.locks.isEnded || this.strict !== undefined || (strict.isOn && strict.covers(address))) return undefined;
+    if (this.#locks?.isEnded === true || this.strict !== undefined || (strict.isOn && strict.covers(address)))
+      return undefined;
     // Unrelated jobs share the batch of a tick, and none should wait for another's stronger durability.
-    this.#durability ??= durability;
-    if (this.#isOfTick && durability !== this.#durability) return undefined;
+    this.#keyspace ??= keyspace;
+    if (this.#isOfTick && keyspace.durability !== this.#keyspace.durability) return undefined;
     return quorum.leads.leads(placement) ? placement.targets[0] : undefined;
   }
 
@@ -317,7 +324,7 @@ export class Batch {
   }
 
   #hasSameLeaders(): boolean {
-    if (this.locks.isEnded) return false;
+    if (this.#locks?.isEnded === true) return false;
     // The only replica of a key is always its leader.
     if (this.#isOfTick) return true;
     for (const { address, leader } of this.slots.values()) {
@@ -331,7 +338,7 @@ export class Batch {
     const askedUs = world.clock.monotonicUs();
     this.#renewedUs = askedUs;
     await leads.whenBack();
-    if (this.locks.isEnded || (await this.remote?.areHeld()) === false) return false;
+    if (this.#locks?.isEnded === true || (await this.remote?.areHeld()) === false) return false;
     this.#confirmedUs = Math.max(this.#confirmedUs, this.remote === undefined ? world.clock.monotonicUs() : askedUs);
     return true;
   }

@@ -21,6 +21,7 @@ import { HEAD_AGAIN_MS, ROWS_WRITTEN_AT_ONCE, SMALL_BYTES_MAX } from '../collect
 import type { DirtyRow, ManyRows } from '../collections/many-rows.js';
 import type { Failure } from '../failure.js';
 import { inParts } from '../in-parts.js';
+import type { Durability } from '../memory/waiters.js';
 import { sleep } from '../ports/timers.js';
 import { placementOf, unreachableQuorum } from '../quorum/key-placement.js';
 import { beforeWriting, SharedOutcome } from '../quorum/outcome.js';
@@ -32,7 +33,7 @@ import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { clockIn } from '../version/codec.js';
 import { collectionClock, elementCount } from '../version/collection.js';
-import { newestKind, siblingCount, siblingsOffset, storedValue } from '../version/encoded.js';
+import { clockCounter, newestKind, siblingCount, siblingsOffset, storedValue } from '../version/encoded.js';
 import { COUNTERS_PER_MS } from '../version/hybrid-clock.js';
 import { keyExpiryMs } from '../version/key-expiry.js';
 import { COLLECTION, LARGE } from '../version/kinds.js';
@@ -129,7 +130,7 @@ export class Commit {
   }
 
   #writeLocally(): void {
-    const { around, locks } = this.#batch;
+    const { around } = this.#batch;
     const rows = this.#rows;
     // The many rows of one command are a bulk write, which should not push other keys out of memory.
     const isBulk = this.#isSeparable && rows.length >= this.#jobCount * LOT_ROWS_MIN;
@@ -139,21 +140,40 @@ export class Commit {
       this.#abort(refusal);
       return;
     }
+    if (alone !== undefined && this.#storeAlone(alone)) return;
     const quiet = [...this.#dirty.keys()].every(({ manyRows }) => manyRows?.changed.size === 0);
-    const stored = (): void => {
-      this.#checkIn(quiet);
-      this.#batch.unlock();
-      this.#unlocked();
-    };
-    if (alone !== undefined && storeAlone(around.quorum, rows, !this.#isSeparable, alone, stored, this.#done)) return;
     this.#batch.outlastTick();
     let isWithinCall = true;
     writeAll(around.quorum, rows, this.#isSeparable ? 'key' : 'led', this.#done, (progress) => {
       this.#checkIn(progress === 'local' && isWithinCall && quiet);
-      locks.unlockAfter(rows, progress);
+      this.#batch.locks.unlockAfter(rows, progress);
       if (progress === 'local') this.#unlocked();
     });
     isWithinCall = false;
+  }
+
+  /** False: nothing was written. */
+  #storeAlone(durability: Durability): boolean {
+    const stored = (): void => {
+      this.#checkIn(this.#mute(false));
+      this.#batch.unlock();
+      this.#unlocked();
+    };
+    this.#mute(true);
+    if (storeAlone(this.#batch.around.quorum, this.#rows, !this.#isSeparable, durability, stored, this.#done))
+      return true;
+    this.#mute(false);
+    return false;
+  }
+
+  /** Keeps the batch's own rows from being reported as changes. Returns whether there are no other changes. */
+  #mute(isMuted: boolean): boolean {
+    let isQuiet = true;
+    for (const { manyRows } of this.#dirty.keys()) {
+      if (manyRows !== undefined) manyRows.changed.isMuted = isMuted;
+      isQuiet &&= manyRows?.changed.size === 0;
+    }
+    return isQuiet;
   }
 
   /** For one command that has changed very many elements. Once the first step is written, the others follow whatever happens. */
@@ -274,7 +294,7 @@ export class Commit {
   #encodeHeader(slot: Slot): Failure | undefined {
     const { object, held } = slot;
     assert(object !== null && held.newest !== undefined, 'rows are written without a header');
-    const sinceCounter = slot.nextDot().counter - (clockIn(object).get(slot.actorId) ?? 0);
+    const sinceCounter = slot.nextDot().counter - clockCounter(object, slot.key.actor);
     if (sinceCounter > HEAD_AGAIN_MS * COUNTERS_PER_MS) {
       const { expiryMs, value } = held.newest;
       const failure = this.#batch.replace(slot, { tombstone: false, kind: LARGE, expiryMs, value });
@@ -358,9 +378,9 @@ export class Commit {
     }
     this.#batch.checkIn((slot, rows) => {
       const dirty = this.#dirty.get(slot);
-      if (dirty !== undefined && isStored) rows.changed.clear();
-      // The next batch reads them again, whether or not they have arrived.
-      else for (const { name } of dirty ?? []) rows.changed.add(name);
+      // Unless they are stored, the next batch reads them again.
+      if (!isStored) for (const { name } of dirty ?? []) rows.changed.add(name);
+      else if (dirty !== undefined && rows.changed.size > 0) rows.changed.clear();
       return !this.#isTooLarge;
     });
   }

@@ -90,16 +90,16 @@ export class Executor {
     const { savepoint } = batch;
     if (savepoint >= (tick.hasPrograms || job.address === undefined ? TICK_ATOMIC_WRITES_MAX : TICK_WRITES_MAX))
       return 'no';
-    if (first !== undefined && !batch.slots.has(first.name) && batch.lockNow(first) === undefined) return 'no';
+    const slot = first && (batch.slots.get(first.name) ?? batch.lockNow(first));
+    if (first !== undefined && slot === undefined) return 'no';
     const tx = new Tx(batch, job, jobs.length === 0 && job.address === undefined);
+    tx.lastSlot = slot;
     job.run(tx);
-    if (!tx.hasEnded) {
-      this.#tick = undefined;
-      batch.outlastTick();
-      void whenEnded(tx).then(() => this.#resume(tick, job, tx, savepoint));
-      return 'paused';
-    }
-    return this.#keeps(tick, job, tx, savepoint) ? 'run' : 'no';
+    if (tx.hasEnded) return this.#keeps(tick, job, tx, savepoint) ? 'run' : 'no';
+    this.#tick = undefined;
+    batch.outlastTick();
+    void this.#resume(tick, job, tx, savepoint);
+    return 'paused';
   }
 
   /** Commits the tick's batch before the tick ends. No job may be running. */
@@ -161,7 +161,8 @@ export class Executor {
     return true;
   }
 
-  #resume(tick: TickBatch, job: Job, tx: Tx, savepoint: number): void {
+  async #resume(tick: TickBatch, job: Job, tx: Tx, savepoint: number): Promise<void> {
+    await whenEnded(tx);
     const isKept = this.#keeps(tick, job, tx, savepoint);
     this.#commit(tick);
     if (!isKept && job instanceof ProgramJob) this.submitProgram(job, undefined);

@@ -5,7 +5,7 @@ import type { ReadDone } from '../quorum/get.js';
 import type { Address } from '../ring/address.js';
 import type { Change } from '../updates/change.js';
 import type { ObjectBytes } from '../version/codec.js';
-import type { Element } from '../version/collection.js';
+import type { CollectionType, Element } from '../version/collection.js';
 import type { Written } from '../version/encoded.js';
 import type { VersionVector } from '../version/object.js';
 import type { KeysExpected } from '../wire/messages.js';
@@ -105,6 +105,8 @@ export interface Keys {
   modify<T>(address: Address, change: Change, state: T, done: ModifyDone<T>): void;
   /** The newest writes of the elements of a large collection, by actor, as far as this node knows. A transaction knows all of its keys. */
   elementsSeen(address: Address): VersionVector;
+  /** In a transaction: the type of the key's collection, if that is decoded and cannot expire. Otherwise the caller must read the key. */
+  liveType?(address: Address): CollectionType | undefined;
   /** Whether the elements of the collection under the key are open somewhere. Commands that only read then run there too, by `command`. */
   isOpen(address: Address): boolean;
   /**

@@ -47,6 +47,7 @@ export class Slot implements KeyContext, LargeKey {
   nowMs = 0;
   readonly #quorum: QuorumDependencies;
   #actorId: ActorId | undefined;
+  #place = -1;
   #held: KeyHeld | undefined;
   #heldOf: ObjectBytes | null = null;
   /** The last result of `current`. */
@@ -73,10 +74,14 @@ export class Slot implements KeyContext, LargeKey {
   }
 
   get place(): number {
-    return Math.max(
-      0,
-      placementOf(this.#quorum, this.address).targets.findIndex(({ id }) => id === this.leader.id),
-    );
+    if (this.#place < 0) {
+      const { targets } = placementOf(this.#quorum, this.address);
+      this.#place = Math.max(
+        0,
+        targets.findIndex(({ id }) => id === this.leader.id),
+      );
+    }
+    return this.#place;
   }
 
   /** Whether its database was flushed since it was locked. What is built on it must not be written. */

@@ -25,11 +25,10 @@ import { applyAgain, applyChange } from '../updates/change.js';
 import type { ChangeOutcome } from '../updates/held.js';
 import { seenOfRows, TOMBSTONE } from '../updates/held.js';
 import { incrementQuickly } from '../updates/increment.js';
-import { collectionTypeOf, encodeSeen } from '../version/collection.js';
+import { type CollectionType, collectionTypeOf, encodeSeen } from '../version/collection.js';
 import type { Written } from '../version/encoded.js';
 import { keyExpiryMs } from '../version/key-expiry.js';
 import { COLLECTION } from '../version/kinds.js';
-import { decodeHead } from '../version/large-collection.js';
 import type { VersionVector } from '../version/object.js';
 import type { KeysExpected } from '../wire/messages.js';
 import type { Batch } from './batch.js';
@@ -174,6 +173,12 @@ export class Tx implements Keys {
     return slot !== undefined && this.#isCounted(slot) ? slot.rowClock : new Map();
   }
 
+  liveType(address: Address): CollectionType | undefined {
+    const slot = this.#slot(address);
+    const live = slot?.oneRow;
+    return live === undefined || live.isMissing || slot?.held.newest?.expiryMs ? undefined : live.type.name;
+  }
+
   isOpen(address: Address): boolean {
     const slot = this.#slot(address);
     if (slot === undefined || slot.object === null) return slot?.oneRow !== undefined;
@@ -275,7 +280,7 @@ export class Tx implements Keys {
     }
     if (!slot.isManyRows) return this.#oneRow(slot, type);
     const { manyRows, held } = slot;
-    const stored = manyRows?.head.type ?? decodeHead(held.newest?.value ?? Buffer.alloc(0)).type;
+    const stored = manyRows?.head.type ?? (held.newest && collectionTypeOf(held.newest.value));
     if (type !== undefined && type.name !== stored) return undefined;
     const rows = this.#manyRows(slot, command);
     if (rows !== undefined && command.visitsAll) rows.isUsedWhole = true;
@@ -300,8 +305,12 @@ export class Tx implements Keys {
     if (newest?.kind !== COLLECTION) return type && OneRow.open(type, held, slot);
     const stored = large.options.commands?.types.get(collectionTypeOf(newest.value));
     if (stored === undefined || (type !== undefined && type !== stored)) return undefined;
-    const isCached = newest.value.length >= CACHED_ROW_BYTES_MIN;
-    return (isCached ? oneRows.checkOut(address, object, held, slot) : undefined) ?? OneRow.open(stored, held, slot);
+    // Programs use the same few keys again and again.
+    const isCached = !this.#isSingleKey || newest.value.length >= CACHED_ROW_BYTES_MIN;
+    return (
+      (isCached ? oneRows.checkOut(address, object, held, slot) : undefined) ??
+      OneRow.open(stored, held, slot, isCached)
+    );
   }
 
   #manyRows(slot: Slot, wanted: KeyCommand | Need): ManyRows | undefined {
@@ -325,7 +334,8 @@ export class Tx implements Keys {
   /** `use` decides whether the key may be used without a quorum read. Undefined: the run is stuck. */
   #slot(address: Address, use?: Change | KeyCommand | 'overwrites'): Slot | undefined {
     const batch = this.#batch;
-    let slot = batch.slots.get(address.name) ?? batch.lockNow(address);
+    let slot = this.lastSlot;
+    if (slot?.address !== address) slot = batch.slots.get(address.name) ?? batch.lockNow(address);
     if (slot === undefined) {
       this.#miss(address);
       slot = batch.assume(address);

@@ -24,6 +24,8 @@ interface Block {
 export class Order {
   /** Only a single one may be empty. */
   readonly #blocks: Block[] = [newBlock()];
+  /** The last key of each block, in one array, so that a search need not touch the blocks. */
+  readonly #lastKeys: number[] = [0];
   #sums: Uint32Array | undefined;
   #index = 0;
   #at = 0;
@@ -60,6 +62,9 @@ export class Order {
   /** To the first record that is not before this key and name. Returns whether it has them. */
   seek(key: number, name: string): boolean {
     const blocks = this.#blocks;
+    // A write follows a lookup of the same name.
+    const current = blocks[this.#index];
+    if (this.#at < current.count && this.#compare(current.pairs, this.#at, key, name) === 0) return true;
     let low = 0;
     let high = blocks.length - 1;
     // Most come near the previous one, or behind all.
@@ -71,15 +76,25 @@ export class Order {
       else high = middle;
     }
     this.#index = low;
-    const { pairs, count } = blocks[low];
-    const isBehindAll = count > 0 && low === blocks.length - 1 && this.#endsBefore(low, key, name);
-    for (low = isBehindAll ? count : 0, high = count; low < high; ) {
-      const middle = (low + high) >>> 1;
-      const order = this.#compare(pairs, middle, key, name);
-      this.#at = middle;
+    return this.#seekInBlock(key, name);
+  }
+
+  /** Gallops from a guess, which takes few cache lines: hashes are spread evenly, and a queue is used next to the cursor. */
+  #seekInBlock(key: number, name: string): boolean {
+    const { pairs, count } = this.#blocks[this.#index];
+    const least = this.#index === 0 ? pairs[0] : this.#lastKeys[this.#index - 1];
+    const share = (key - least) / (this.#lastKeys[this.#index] - least);
+    let at = Math.min(count - 1, share >= 0 ? (Math.min(share, 1) * count) | 0 : this.#at);
+    let low = 0;
+    let high = count;
+    for (let step = 1; low < high; step *= 3) {
+      const order = this.#compare(pairs, at, key, name);
+      this.#at = at;
       if (order === 0) return true;
-      if (order < 0) low = middle + 1;
-      else high = middle;
+      if (order < 0) low = at + 1;
+      else high = at;
+      const middle = (low + high) >>> 1;
+      at = order < 0 ? Math.min(at + step, middle) : Math.max(at - step, middle);
     }
     this.#at = low;
     return false;
@@ -171,6 +186,7 @@ export class Order {
     new Uint8Array(block.pairs.buffer).set(part);
     this.#blocks[this.size === 0 ? 0 : this.#blocks.length] = block;
     this.size += count;
+    this.#noteLastKey(this.#blocks.length - 1);
     this.#sums = undefined;
   }
 
@@ -180,13 +196,20 @@ export class Order {
   }
 
   #endsBefore(index: number, key: number, name: string): boolean {
+    if (this.#lastKeys[index] !== key) return this.#lastKeys[index] < key;
     const { pairs, count } = this.#blocks[index];
     return this.#compare(pairs, count - 1, key, name) < 0;
+  }
+
+  #noteLastKey(index: number): void {
+    const { pairs, count } = this.#blocks[index];
+    this.#lastKeys[index] = count === 0 ? 0 : pairs[2 * count - 2];
   }
 
   #count(block: Block, change: 1 | -1): void {
     block.count += change;
     this.size += change;
+    this.#noteLastKey(this.#index);
     const sums = this.#sums;
     if (sums === undefined) return;
     for (let node = this.#index + 1; node < sums.length; node += node & -node) sums[node] += change;
@@ -202,6 +225,8 @@ export class Order {
     next.count = PAIRS_MAX - staying;
     full.count = staying;
     this.#blocks.splice(this.#index + 1, 0, next);
+    this.#lastKeys.splice(this.#index, 0, 0);
+    this.#noteLastKey(this.#index);
     this.#sums = undefined;
     if (this.#at <= staying && staying < PAIRS_MAX) return;
     this.#index++;
@@ -222,6 +247,7 @@ export class Order {
       kept.count += next.count;
     }
     blocks.splice(isEmpty ? this.#index : first + 1, 1);
+    this.#lastKeys.splice(isEmpty ? this.#index : first, 1);
     this.#index = Math.min(this.#index, blocks.length - 1);
     this.#sums = undefined;
   }

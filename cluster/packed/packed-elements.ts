@@ -37,7 +37,7 @@ export class PackedElements {
   }
 
   get(name: string): Element | undefined {
-    return this.has(name) ? this.records.element(this.order.place) : undefined;
+    return this.has(name) ? this.records.element(this.order.place, name) : undefined;
   }
 
   /** In place of one with its name. */

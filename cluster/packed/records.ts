@@ -7,6 +7,7 @@
  * ```
  */
 import { BufferView } from '../buffer-view.js';
+import { copyBytes, textOf, writeText } from '../short-bytes.js';
 import type { ActorId } from '../version/actor.js';
 import type { Element } from '../version/collection.js';
 import { decodeSums, encodeSums } from '../version/sums.js';
@@ -15,8 +16,7 @@ import { type FieldReader, FieldWriter, MalformedFields, readEach } from '../wir
 const SLAB_BYTES = 32 * 1024;
 /** A longer record has a slab of its own. */
 const SHARED_BYTES_MAX = SLAB_BYTES / 4;
-/** Longer texts are copied by Node, which takes longer to begin. */
-const SHORT_BYTES = 32;
+
 const IS_DROPPED = 1;
 const HAS_EXPIRY = 2;
 const HAS_SUMS = 4;
@@ -29,11 +29,16 @@ const NOTHING = Buffer.alloc(0);
 interface Slab {
   readonly bytes: Buffer;
   readonly memory: ArrayBufferLike;
+  readonly view: DataView;
   used: number;
   live: number;
 }
 
-const NO_SLAB: Slab = { bytes: NOTHING, memory: NOTHING.buffer, used: 0, live: 0 };
+function newSlab(bytes: Buffer, used = 0, live = 0): Slab {
+  return { bytes, memory: bytes.buffer, view: new DataView(bytes.buffer), used, live };
+}
+
+const NO_SLAB = newSlab(NOTHING);
 
 /** A record is found by its *place*: the number of its slab times `SLAB_BYTES`, and where in it the record begins. */
 export class Records {
@@ -57,28 +62,29 @@ export class Records {
     const place = this.#claim(
       1 + withLength(name.length) + withLength(value.length) + lengthBytes(actor) + DOUBLE_BYTES + tail,
     );
-    const { bytes } = this.#slabOf(place);
+    const { bytes, view } = this.#slabOf(place);
     let at = offsetOf(place);
     bytes[at] = (expiryMs === 0 ? 0 : HAS_EXPIRY) | (summed === undefined ? 0 : HAS_SUMS);
     at = writeLength(bytes, at + 1, name.length);
-    if (name.length > SHORT_BYTES) at += bytes.write(name, at, 'latin1');
-    else for (let char = 0; char < name.length; char++) bytes[at++] = name.charCodeAt(char);
+    at = writeText(name, bytes, at);
     at = writeLength(bytes, writeBytes(bytes, at, value), actor);
-    at = bytes.writeDoubleLE(dot.counter, at);
+    view.setFloat64(at, dot.counter, true);
+    at += DOUBLE_BYTES;
     if (expiryMs !== 0) at = bytes.writeDoubleLE(expiryMs, at);
     if (summed !== undefined) writeBytes(bytes, at, summed);
     return place;
   }
 
-  element(place: number): Element {
+  /** `knownName` saves decoding it. */
+  element(place: number, knownName?: string): Element {
     const slab = this.#slabOf(place);
     const { bytes } = slab;
     const flags = bytes[offsetOf(place)];
-    const name = this.name(place);
-    const value = this.#view(slab);
+    const name = knownName ?? this.name(place);
+    const value = this.value(place);
     const actor = this.#actors[this.#length(bytes)];
-    const dot = { actor, counter: this.#double(bytes) };
-    const expiryMs = (flags & HAS_EXPIRY) === 0 ? 0 : this.#double(bytes);
+    const dot = { actor, counter: this.#double(slab) };
+    const expiryMs = (flags & HAS_EXPIRY) === 0 ? 0 : this.#double(slab);
     if ((flags & HAS_SUMS) === 0) return { name, value, dot, expiryMs };
     return { name, value, dot, expiryMs, sums: decodeSums(this.#view(slab)) };
   }
@@ -87,7 +93,7 @@ export class Records {
     const { bytes } = this.#slabOf(place);
     const length = this.#nameLength(bytes, place);
     this.#at += length;
-    return bytes.toString('latin1', this.#at - length, this.#at);
+    return textOf(bytes, this.#at - length, this.#at);
   }
 
   value(place: number): Buffer {
@@ -153,7 +159,7 @@ export class Records {
       return;
     }
     const bytes = Buffer.allocUnsafeSlow(size);
-    this.#slabs.push({ bytes, memory: bytes.buffer, used: filled.copy(bytes), live });
+    this.#slabs.push(newSlab(bytes, filled.copy(bytes), live));
     this.bytes += size;
     this.#liveBytes += live;
   }
@@ -165,7 +171,7 @@ export class Records {
       if ((bytes[at] & IS_DROPPED) !== 0) continue;
       const place = this.#claim(size);
       this.#liveBytes -= size;
-      bytes.copy(this.#slabOf(place).bytes, offsetOf(place), at, at + size);
+      copyBytes(bytes, at, at + size, this.#slabOf(place).bytes, offsetOf(place));
       moved(place);
     }
   }
@@ -192,8 +198,7 @@ export class Records {
 
   #newSlab(size: number): number {
     const number = this.#freeSlabs.pop() ?? this.#slabs.length;
-    const bytes = Buffer.allocUnsafeSlow(size);
-    this.#slabs[number] = { bytes, memory: bytes.buffer, used: 0, live: 0 };
+    this.#slabs[number] = newSlab(Buffer.allocUnsafeSlow(size));
     this.bytes += size;
     return number;
   }
@@ -203,6 +208,7 @@ export class Records {
   }
 
   #numberOf(actor: ActorId): number {
+    if (this.#actors.length > 0 && this.#actors[this.#actors.length - 1] === actor) return this.#actors.length - 1;
     const known = this.#actorNumbers.get(actor);
     if (known !== undefined) return known;
     this.#actorNumbers.set(actor, this.#actors.length);
@@ -235,9 +241,9 @@ export class Records {
     return length === 0 ? NOTHING : new BufferView(memory, this.#at - length, length);
   }
 
-  #double(bytes: Buffer): number {
+  #double({ view }: Slab): number {
     this.#at += DOUBLE_BYTES;
-    return bytes.readDoubleLE(this.#at - DOUBLE_BYTES);
+    return view.getFloat64(this.#at - DOUBLE_BYTES, true);
   }
 
   #length(bytes: Buffer): number {
@@ -275,8 +281,5 @@ function writeLength(bytes: Buffer, from: number, length: number): number {
 }
 
 function writeBytes(bytes: Buffer, from: number, value: Buffer): number {
-  const at = writeLength(bytes, from, value.length);
-  if (value.length > SHORT_BYTES) bytes.set(value, at);
-  else for (let byte = 0; byte < value.length; byte++) bytes[at + byte] = value[byte];
-  return at + value.length;
+  return copyBytes(value, 0, value.length, bytes, writeLength(bytes, from, value.length));
 }

@@ -66,7 +66,11 @@ export function storeAlone(
   done: (failure: Failure | undefined) => void,
 ): boolean {
   identity.noteCounter(hybridClock.last);
-  const group = { addresses: rows.map(({ address }) => address), objects: rows.map(({ object }) => object), isWhole };
+  const group = { addresses: new Array<Address>(rows.length), objects: new Array<Buffer>(rows.length), isWhole };
+  for (let at = 0; at < rows.length; at++) {
+    group.addresses[at] = rows[at].address;
+    group.objects[at] = rows[at].object;
+  }
   const startedUs = world.clock.monotonicUs();
   const ended = (failure: Failure | undefined): void => {
     writes.isAnswered(age);

@@ -1,3 +1,5 @@
+import { readWord } from '../version/words.js';
+
 /**
  * HOT PATH. SipHash-2-4 (Aumasson and Bernstein, 2012): a keyed hash that is fast for short inputs. Returns the low 39 of its 64
  * bits, because a cursor has no room for more (place.ts).
@@ -11,14 +13,14 @@ const FINAL_ROUNDS = 4;
 /** The low 39 bits of the hash of a binary string, with a key of 16 bytes. */
 export function sipHash39(key: Buffer, text: string): number {
   // The state v0 to v3, each as its low and its high word. In variables of one function it stays in registers.
-  let low0 = key.readInt32LE(0) ^ 0x70736575;
-  let high0 = key.readInt32LE(4) ^ 0x736f6d65;
-  let low1 = key.readInt32LE(8) ^ 0x6e646f6d;
-  let high1 = key.readInt32LE(12) ^ 0x646f7261;
-  let low2 = key.readInt32LE(0) ^ 0x6e657261;
-  let high2 = key.readInt32LE(4) ^ 0x6c796765;
-  let low3 = key.readInt32LE(8) ^ 0x79746573;
-  let high3 = key.readInt32LE(12) ^ 0x74656462;
+  let low0 = readWord(key, 0) ^ 0x70736575;
+  let high0 = readWord(key, 4) ^ 0x736f6d65;
+  let low1 = readWord(key, 8) ^ 0x6e646f6d;
+  let high1 = readWord(key, 12) ^ 0x646f7261;
+  let low2 = readWord(key, 0) ^ 0x6e657261;
+  let high2 = readWord(key, 4) ^ 0x6c796765;
+  let low3 = readWord(key, 8) ^ 0x79746573;
+  let high3 = readWord(key, 12) ^ 0x74656462;
   const { length } = text;
   const lastAt = length - (length % WORD_BYTES);
   // Behind the last word comes the end, which is as a word of zeros with more rounds.

@@ -17,10 +17,10 @@
  * The first byte says that a plain read shows nothing, as for all kinds of values (`kinds.ts`). A deleted collection leaves the clock, in
  * the same form without the rest, as the value of its tombstone: a concurrent write elsewhere may still have the elements.
  */
-import { binaryText, copyBytes, writeText } from '../short-bytes.js';
+import { allocBytes, binaryText, copyBytes, copyOf, partOf, textOf, writeText } from '../short-bytes.js';
 import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
 import { type Dot, hasSeen, joinClocks, newerDotFirst, type VersionVector } from './object.js';
-import { decodeSums, encodeSums, mergeSums, type Sums, withoutRemoved } from './sums.js';
+import { decodeSums, mergeSums, type Sums, sumsBytes, withoutRemoved, writeSums } from './sums.js';
 import { readU32, readU64, writeU32, writeU64 } from './words.js';
 
 /** Append-only. */
@@ -73,18 +73,20 @@ const HAS_ROWS = 128;
 const ELEMENT_HEADER_BYTES_MAX = 1 + 8 + 1 + 8 + 5 + 5;
 const LENGTH_BYTES_MAX = 5;
 const NOTHING = Buffer.alloc(0);
+/** Short collections are encoded here, because only an upper bound of their length is known beforehand. */
+const draft = Buffer.allocUnsafeSlow(4096);
 
 export function encodeCollection(collection: Collection): Buffer {
   const { type, clock, elements, keyExpiryMs, hasRows = false } = nameable(collection);
   const actors = inOrder(clock);
   let size = HEADER_BYTES + actors.length * CLOCK_ENTRY_BYTES + 4 + EXPIRY_BYTES;
-  const sums = elements.map((element) => element.sums && encodeSums(element.sums));
   for (let index = 0; index < elements.length; index++) {
-    const { name, value, row = '' } = elements[index];
-    size += ELEMENT_HEADER_BYTES_MAX + name.length + value.length + LENGTH_BYTES_MAX + (sums[index]?.length ?? 0);
-    if (hasRows) size += LENGTH_BYTES_MAX + row.length;
+    const { name, value, sums, row } = elements[index];
+    size += ELEMENT_HEADER_BYTES_MAX + name.length + value.length;
+    if (sums !== undefined) size += LENGTH_BYTES_MAX + sumsBytes(sums);
+    if (hasRows && row !== undefined) size += LENGTH_BYTES_MAX + row.length;
   }
-  const bytes = Buffer.allocUnsafe(size);
+  const bytes = size <= draft.length ? draft : Buffer.allocUnsafe(size);
   bytes[0] = 0;
   bytes[1] = TYPES.indexOf(type) + (hasRows ? HAS_ROWS : 0);
   let at = writeClock(bytes, 2, actors);
@@ -92,8 +94,7 @@ export function encodeCollection(collection: Collection): Buffer {
   at += 4;
   const places = actors.length > 1 ? new Map(actors.map(([actor], place) => [actor, place])) : undefined;
   for (let index = 0; index < elements.length; index++) {
-    const { name, value, dot, expiryMs, row } = elements[index];
-    const added = sums[index];
+    const { name, value, dot, expiryMs, sums: added, row } = elements[index];
     const shared = hasRows ? row : undefined;
     bytes[at] = places?.get(dot.actor) ?? 0;
     writeU64(bytes, at + 1, dot.counter);
@@ -108,10 +109,7 @@ export function encodeCollection(collection: Collection): Buffer {
     at = writeText(name, bytes, at);
     at = writeLength(bytes, at, value.length);
     at = copyBytes(value, 0, value.length, bytes, at);
-    if (added !== undefined) {
-      at = writeLength(bytes, at, added.length);
-      at += added.copy(bytes, at);
-    }
+    if (added !== undefined) at = writeSums(added, bytes, writeLength(bytes, at, sumsBytes(added)));
     if (shared === undefined) continue;
     at = writeLength(bytes, at, shared.length);
     at += bytes.write(shared, at, 'latin1');
@@ -120,7 +118,7 @@ export function encodeCollection(collection: Collection): Buffer {
     writeU64(bytes, at, keyExpiryMs);
     at += EXPIRY_BYTES;
   }
-  return bytes.subarray(0, at);
+  return bytes === draft ? copyOf(draft, 0, at) : partOf(bytes, 0, at);
 }
 
 /** `collectionFault` must have accepted the value. The values of its elements are slices of it. */
@@ -133,17 +131,19 @@ export function decodeCollection(value: Buffer): Collection {
   const count = readU32(value, reader.at);
   reader.at += 4;
   for (let i = 0; i < count; i++) elements.push(reader.element(actors));
-  const collection = { type, clock: new Map(actors), elements };
+  const collection = { type, clock: collectionClock(value), elements };
   if (reader.at === value.length && !hasRows(value)) return collection;
   const rest = reader.at < value.length ? { keyExpiryMs: readU64(value, reader.at) } : {};
   return { ...collection, ...rest, ...(hasRows(value) && { hasRows: true }) };
 }
 
 /** The clock alone, of a value that `collectionFault` has accepted. */
-export function collectionClock(value: Buffer): VersionVector {
-  const reader = new Reader(value);
-  reader.at = 2;
-  return new Map(reader.clock());
+export function collectionClock(value: Buffer): Map<ActorId, number> {
+  const clock = new Map<ActorId, number>();
+  for (let at = HEADER_BYTES; at < HEADER_BYTES + clockBytes(value); at += CLOCK_ENTRY_BYTES) {
+    clock.set(readActor(value, at), readU64(value, at + ACTOR_BYTES));
+  }
+  return clock;
 }
 
 /** How many elements an encoded collection has. */
@@ -221,7 +221,7 @@ export function collectionFault(value: Buffer): string | undefined {
 /** The clock that the tombstone of a collection has for a value. */
 export function encodeSeen(clock: VersionVector): Buffer {
   const actors = inOrder(clock);
-  const bytes = Buffer.alloc(1 + actors.length * CLOCK_ENTRY_BYTES);
+  const bytes = allocBytes(1 + actors.length * CLOCK_ENTRY_BYTES);
   writeClock(bytes, 0, actors);
   return bytes;
 }
@@ -297,13 +297,13 @@ class Reader {
     this.at += nameBytes;
     const valueBytes = this.#length();
     // A set can have hundreds of thousands of members, and none has a value.
-    const value = valueBytes === 0 ? NOTHING : bytes.subarray(this.at, this.at + valueBytes);
+    const value = valueBytes === 0 ? NOTHING : partOf(bytes, this.at, this.at + valueBytes);
     this.at += valueBytes;
     const element = { name, value, dot: { actor, counter }, expiryMs };
     if ((flags & (HAS_SUMS | HAS_ROW)) === 0) return element;
     const sums = (flags & HAS_SUMS) === 0 ? undefined : decodeSums(this.#part());
-    const row = (flags & HAS_ROW) === 0 ? undefined : this.#part().toString('latin1');
-    return { ...element, ...(sums && { sums }), ...(row !== undefined && { row }) };
+    const summed = sums === undefined ? element : { name, value, dot: element.dot, expiryMs, sums };
+    return (flags & HAS_ROW) === 0 ? summed : { ...summed, row: textOf(this.#part()) };
   }
 
   /** Passes bytes with their length. Returns where they begin. */
@@ -314,7 +314,7 @@ class Reader {
   }
 
   #part(): Buffer {
-    return this.bytes.subarray(this.skip(), this.at);
+    return partOf(this.bytes, this.skip(), this.at);
   }
 
   #length(): number {
@@ -390,6 +390,7 @@ function newestActors(clock: VersionVector, named: ReadonlySet<ActorId>): Versio
 }
 
 function inOrder(clock: VersionVector): (readonly [ActorId, number])[] {
-  const actors = [...(clock.size <= ACTORS_MAX ? clock : newestActors(clock, new Set()))];
+  const actors: [ActorId, number][] = [];
+  for (const entry of clock.size <= ACTORS_MAX ? clock : newestActors(clock, new Set())) actors.push(entry);
   return actors.length === 1 ? actors : actors.sort(([a], [b]) => (a < b ? -1 : 1));
 }

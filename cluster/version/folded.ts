@@ -7,11 +7,13 @@ import { isLive, type Sibling } from './object.js';
 
 /** The values that `siblings` come to at `nowMs`, the newest first. Pure. */
 export function foldSiblings(siblings: readonly Sibling[], nowMs: number): readonly FoldedSibling[] {
-  if (siblings.every(({ kind }) => kind === undefined)) return siblings;
-  const [first] = siblings;
-  // Nearly all collections are so, and there is nothing to put together.
-  const isAlone = siblings.length === 1 && (first.kind === COLLECTION || first.kind === LARGE);
-  if (isAlone && isLive(first, nowMs)) return siblings;
+  // Nearly all collections have one sibling, so there is nothing to merge.
+  const kind = siblings.length === 1 ? siblings[0].kind : undefined;
+  if ((kind === COLLECTION || kind === LARGE) && isLive(siblings[0], nowMs)) return siblings;
+  return siblings.every((sibling) => sibling.kind === undefined) ? siblings : foldByKind(siblings, nowMs);
+}
+
+function foldByKind(siblings: readonly Sibling[], nowMs: number): readonly FoldedSibling[] {
   let values: readonly FoldedSibling[] = siblings.filter(({ kind }) => kind === undefined);
   for (const [code, { fold }] of VALUE_KINDS) {
     const ofKind = siblings.filter(({ kind }) => kind === code);

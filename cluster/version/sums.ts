@@ -6,7 +6,7 @@
  *   bytes:  when it was set: actor 8 bytes, counter u64 | A u8 | A × (actor 8 bytes | counter u64 | length u8, total as text)
  * ```
  */
-import { binaryText, writeText } from '../short-bytes.js';
+import { allocBytes, binaryText, writeText } from '../short-bytes.js';
 import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
 import { NEVER_WRITTEN } from './counter.js';
 import { decimalText, parseDecimal, unitsAt } from './decimal.js';
@@ -127,18 +127,29 @@ export function withoutRemoved<T extends Summed>(type: string, element: T, other
   return { ...element, value: write(amount), sums: { epoch: sums.epoch, totals } };
 }
 
-export function encodeSums({ epoch, totals }: Sums): Buffer {
-  const inOrder = [...totals].sort(([a], [b]) => (a < b ? -1 : 1));
-  const size = inOrder.reduce((sum, [, { amount }]) => sum + EPOCH_BYTES + 1 + amount.length, EPOCH_BYTES + 1);
-  const bytes = Buffer.allocUnsafe(size);
-  let at = writeDot(bytes, 0, epoch.actor, epoch.counter);
+export function encodeSums(sums: Sums): Buffer {
+  const bytes = allocBytes(sumsBytes(sums));
+  writeSums(sums, bytes, 0);
+  return bytes;
+}
+
+export function sumsBytes({ totals }: Sums): number {
+  let size = EPOCH_BYTES + 1;
+  for (const { amount } of totals.values()) size += EPOCH_BYTES + 1 + amount.length;
+  return size;
+}
+
+/** Returns the offset after them. */
+export function writeSums({ epoch, totals }: Sums, bytes: Buffer, start: number): number {
+  const inOrder = totals.size === 1 ? totals : [...totals].sort(([a], [b]) => (a < b ? -1 : 1));
+  let at = writeDot(bytes, start, epoch.actor, epoch.counter);
   bytes[at++] = totals.size;
   for (const [actor, { counter, amount }] of inOrder) {
     at = writeDot(bytes, at, actor, counter);
     bytes[at++] = amount.length;
     at = writeText(amount, bytes, at);
   }
-  return bytes;
+  return at;
 }
 
 /** Undefined: the bytes are no sums. */

@@ -18,6 +18,8 @@ export class Command<Run = unknown> {
   readonly subcommands: NameIndex<Command<Run>> | undefined;
   /** Most arguments, including the name. */
   readonly argumentsMax: number;
+  /** Rows have many shapes, which makes reading their properties slow. */
+  readonly #arity: number;
   /** How often the handler ran. */
   calls = 0;
   /** Total time until the replies were complete, in µs. */
@@ -31,6 +33,7 @@ export class Command<Run = unknown> {
 
   constructor(row: DescribedCommand<Run>, container?: string) {
     this.row = row;
+    this.#arity = row.arity;
     this.fullName = container === undefined ? row.name : `${container}|${row.name}`;
     this.argumentsMax = row.takesMany === true || row.keys?.last === -1 ? ARGUMENTS_MAX : FEW_ARGUMENTS;
     this.subcommands =
@@ -46,7 +49,7 @@ export class Command<Run = unknown> {
 
   /** Whether this number of arguments, including the name, is allowed. */
   takes(argumentCount: number): boolean {
-    const { arity } = this.row;
+    const arity = this.#arity;
     return arity >= 0 ? argumentCount === arity : argumentCount >= -arity;
   }
 }

@@ -65,7 +65,8 @@ export interface NamedFunction extends KeyFunction {
 }
 
 export function namedFunction(name: string, called: KeyFunction): NamedFunction {
-  return { ...called, name, visitsAll: called.scanIn === undefined && !goesByNames(name) };
+  const { type, run, scanIn } = called;
+  return { type, run, scanIn, name, visitsAll: scanIn === undefined && !goesByNames(name) };
 }
 
 /** A call of a function. With `tellsFacts` the answer ends with the facts of `key-facts.ts`. */
@@ -110,19 +111,25 @@ export class KeyRequest implements KeyCommand {
     const { length } = live.log;
     const wasMissing = this.tellsFacts && live.isMissing;
     // A command that has met a gap leaves a part of its reply behind.
-    out.clear();
+    if (out.length > 0) out.clear();
     out.resp = this.resp;
     const result = this.called.run(live.value, { args: this.args, out, nowMs, place, scans: live.scans });
     if (typeof result !== 'object') return this.#answer(live, out, result, length, wasMissing);
     const first = result.next();
     if (first.done === true) return this.#answer(live, out, first.value, length, wasMissing);
     replies = new ReplyBuffer(new BufferPool());
-    return this.#goOn(result, (error) => this.#answer(live, out, error, length, wasMissing));
+    return this.#goOn(live, out, result, length, wasMissing);
   }
 
-  *#goOn(work: Work<string | undefined>, answer: (error: string | undefined) => Buffer): Work<Buffer> {
+  *#goOn(
+    live: LiveValue,
+    out: ReplyBuffer,
+    work: Work<string | undefined>,
+    length: number,
+    wasMissing: boolean,
+  ): Work<Buffer> {
     yield;
-    return answer(yield* work);
+    return this.#answer(live, out, yield* work, length, wasMissing);
   }
 
   /** `length` is that of the log before the command. */

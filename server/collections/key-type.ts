@@ -88,7 +88,8 @@ export function collectionType<T extends Open>(
       const elements = open.elements();
       if (elements.length === 0) return { tombstone: true, expiryMs: 0, value: encodeSeen(clock) };
       const expiryMs = held.newest === undefined ? 0 : keyExpiryMs(held.newest);
-      return { tombstone: false, kind: COLLECTION, ...timedCollection({ type: name, clock, elements }, expiryMs) };
+      const timed = timedCollection({ type: name, clock, elements }, expiryMs);
+      return { tombstone: false, kind: COLLECTION, expiryMs: timed.expiryMs, value: timed.value };
     },
   };
 }

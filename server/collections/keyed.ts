@@ -103,4 +103,4 @@ export class Keyed implements Open {
   }
 }
 
-export const HASH = collectionType('hash', (...given) => new Keyed(...given));
+export const HASH = collectionType('hash', (elements, log) => new Keyed(elements, log));

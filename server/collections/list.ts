@@ -3,9 +3,12 @@ import type { ElementChanges, ElementLog } from '../../cluster/collections/eleme
 import type { Work } from '../../cluster/collections/key-command.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { collectionType, type Open } from './key-type.js';
-import { firstPlace, outerPlace, placeBetween, placesWithin, placeWithin } from './places.js';
+import { firstPlace, outerPlace, placeBetween, placeWithin } from './places.js';
 import { WithGap } from './with-gap.js';
 import { ITEMS_A_STEP } from './work.js';
+
+/** Parsing an actor costs as much as the rest of a push. */
+let lastWriter = { actor: '', offset: 0 };
 
 export class List implements Open {
   readonly #elements: WithGap;
@@ -24,9 +27,9 @@ export class List implements Open {
     return this.#elements.at(index)?.value;
   }
 
-  /** The values from this index on, or back from it. None may be written meanwhile. */
-  *from(index: number, isBack = false): Generator<Buffer, void> {
-    for (const { value } of this.#elements.from(index, isBack)) yield value;
+  /** The elements from this index on, or back from it. None may be written meanwhile. */
+  from(index: number, isBack = false): Iterable<Element> {
+    return this.#elements.from(index, isBack);
   }
 
   /** So many values from this index on, which must exist. */
@@ -39,10 +42,10 @@ export class List implements Open {
     const end = this.#elements.at(isLeft ? 0 : this.size - 1)?.name;
     const writer = this.#writer();
     const place = end === undefined ? firstPlace(writer) : outerPlace(end, isLeft, writer);
-    const names = placesWithin(place, values.length, writer);
-    for (const [index, value] of values.entries()) {
-      const name = names[isLeft ? values.length - 1 - index : index] ?? place;
-      this.#elements.insert(isLeft ? 0 : this.size, this.#writing.element(name, value));
+    const { length } = values;
+    for (let index = 0; index < length; index++) {
+      const name = length === 1 ? place : placeWithin(place, isLeft ? length - 1 - index : index, writer);
+      this.#elements.insert(isLeft ? 0 : this.size, this.#writing.element(name, values[index]));
     }
   }
 
@@ -118,7 +121,8 @@ export class List implements Open {
 
   #writer(): number {
     const { actor, counter } = this.#writing.dot;
-    return counter + Number.parseInt(actor.slice(0, 6), 16);
+    if (actor !== lastWriter.actor) lastWriter = { actor, offset: Number.parseInt(actor.slice(0, 6), 16) };
+    return counter + lastWriter.offset;
   }
 }
 

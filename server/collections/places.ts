@@ -26,13 +26,7 @@ export function outerPlace(end: string, isBefore: boolean, writer: number): stri
   return written(numberIn(end, 0, TOP_BYTES) + (isBefore ? -1 : 1), TOP_BYTES, writer);
 }
 
-/** The names of several elements that are pushed together to `place`, in their order. */
-export function placesWithin(place: string, count: number, writer: number): string[] {
-  if (count === 1) return [place];
-  return Array.from({ length: count }, (_, index) => placeWithin(place, index, writer));
-}
-
-/** One of them. */
+/** The name of one of several elements that are pushed together to `place`. */
 export function placeWithin(place: string, index: number, writer: number): string {
   return place + written(BELOW_MIDDLE + index, BELOW_BYTES, writer);
 }

@@ -5,13 +5,17 @@ import type { ElementChanges, ElementLog } from '../../cluster/collections/eleme
 import type { Work } from '../../cluster/collections/key-command.js';
 import { countFirst } from '../../cluster/count-first.js';
 import type { PackedElements } from '../../cluster/packed/packed-elements.js';
+import { copyOf } from '../../cluster/short-bytes.js';
 import type { Element } from '../../cluster/version/collection.js';
 import { added, type Sums } from '../../cluster/version/sums.js';
+import { copyShort } from '../../cluster/version/words.js';
 import { ByName } from './by-name.js';
 import { collectionType, type Open } from './key-type.js';
 import { ITEMS_A_STEP } from './work.js';
 
 const SCORE_BYTES = 8;
+const scoreBytes = Buffer.allocUnsafeSlow(SCORE_BYTES);
+const scoreView = new DataView(scoreBytes.buffer);
 
 export interface Member {
   /** Binary string. */
@@ -106,6 +110,7 @@ export class SortedSet implements Open {
 
   /** How many members, from the first in order, fulfil a condition that no later one does. */
   countBefore(isFirst: (member: Member) => boolean): number {
+    if (this.byName.size === 0) return 0;
     const { packed } = this.byName;
     if (packed === undefined) {
       const few = this.#inOrder();
@@ -192,16 +197,16 @@ export class SortedSet implements Open {
   }
 }
 
-export const SORTED_SET = collectionType('zset', (...given) => new SortedSet(...given));
+export const SORTED_SET = collectionType('zset', (elements, log) => new SortedSet(elements, log));
 
 function scoreOf(value: Buffer): number {
-  return value.readDoubleLE(0);
+  copyShort(value, 0, scoreBytes, 0, SCORE_BYTES);
+  return scoreView.getFloat64(0, true);
 }
 
 function bytesOf(score: number): Buffer {
-  const value = Buffer.allocUnsafe(SCORE_BYTES);
-  value.writeDoubleLE(score, 0);
-  return value;
+  scoreView.setFloat64(0, score, true);
+  return copyOf(scoreBytes);
 }
 
 /** For `sort`. No two members have one name. */

@@ -7,7 +7,7 @@
  *           | added with IDMP u64 | added so once more u64          if there were any
  * ```
  */
-import { writeText } from '../../cluster/short-bytes.js';
+import { allocBytes, writeText } from '../../cluster/short-bytes.js';
 import { LOWEST_ID } from './stream-id.js';
 import { PART, type StreamParts, writeWhole } from './stream-parts.js';
 
@@ -18,6 +18,8 @@ const BYTES = DELETED_AT + ID_BYTES;
 const ALL_BYTES = BYTES + 16;
 
 interface Own {
+  /** The name of its element. */
+  readonly name: string;
   /** The number of the next entry. */
   next: number;
   /** How many it has added. `XSETID` may set it. */
@@ -74,6 +76,7 @@ export class StreamCounts {
     const next = Number(value.readBigUInt64BE(0));
     const isNamed = value.length >= ALL_BYTES;
     this.#byWriter.set(name.slice(1), {
+      name,
       next,
       added: Number(value.readBigInt64BE(8)),
       named: isNamed ? Number(value.readBigUInt64BE(BYTES)) : 0,
@@ -103,9 +106,9 @@ export class StreamCounts {
   /** Writes what this node knows. */
   save(): void {
     const { writer } = this.#parts;
-    const { next, added, named, repeated } = this.#own(writer);
+    const { name, next, added, named, repeated } = this.#own(writer);
     const isNamed = named + repeated > 0;
-    const value = Buffer.allocUnsafe(isNamed ? ALL_BYTES : BYTES);
+    const value = allocBytes(isNamed ? ALL_BYTES : BYTES);
     writeWhole(value, 0, next);
     writeWhole(value, 8, Math.min(added, Number.MAX_SAFE_INTEGER));
     writeText(this.lastId, value, LAST_AT);
@@ -114,11 +117,13 @@ export class StreamCounts {
       value.writeBigUInt64BE(BigInt(named), BYTES);
       value.writeBigUInt64BE(BigInt(repeated), BYTES + 8);
     }
-    this.#parts.put(PART.counts + writer, value);
+    this.#parts.put(name, value);
   }
 
   #own(writer: string): Own {
-    const own = this.#byWriter.get(writer) ?? { next: this.#parts.counter, added: 0, named: 0, repeated: 0 };
+    const known = this.#byWriter.get(writer);
+    if (known !== undefined) return known;
+    const own = { name: PART.counts + writer, next: this.#parts.counter, added: 0, named: 0, repeated: 0 };
     this.#byWriter.set(writer, own);
     return own;
   }

@@ -1,22 +1,35 @@
 /** Fields and values of an entry, one after the other, are kept as the reply that shows them. */
-import { copyBytes, writeText } from '../../cluster/short-bytes.js';
+import { allocBytes, copyBytes } from '../../cluster/short-bytes.js';
 
-const LINE_END = '\r\n';
-const [CARRIAGE_RETURN, BULK, ZERO] = [13, 36, 48];
+const [CARRIAGE_RETURN, LINE_FEED, ARRAY, BULK, ZERO] = [13, 10, 42, 36, 48];
 
 /** `room`: how many bytes are left free before them. */
 export function encodeFields(words: readonly Buffer[], room: number): Buffer {
-  const count = `*${words.length}\r\n`;
-  let size = room + count.length;
-  for (const { length } of words) size += 1 + String(length).length + length + 2 * LINE_END.length;
-  const bytes = Buffer.allocUnsafe(size);
-  let at = writeText(count, bytes, room);
-  for (const word of words) {
-    bytes[at] = BULK;
-    at = writeText(LINE_END, bytes, writeText(String(word.length), bytes, at + 1));
-    at = writeText(LINE_END, bytes, copyBytes(word, 0, word.length, bytes, at));
-  }
+  let size = room + lineBytes(words.length);
+  for (const { length } of words) size += lineBytes(length) + length + 2;
+  const bytes = allocBytes(size);
+  let at = writeLine(bytes, room, ARRAY, words.length);
+  for (const word of words)
+    at = endLine(bytes, copyBytes(word, 0, word.length, bytes, writeLine(bytes, at, BULK, word.length)));
   return bytes;
+}
+
+/** The length of a line with a type and this count. */
+function lineBytes(count: number): number {
+  return count < 10 ? 4 : 1 + lineBytes((count / 10) | 0);
+}
+
+function writeLine(bytes: Buffer, start: number, type: number, count: number): number {
+  const end = start + lineBytes(count) - 2;
+  bytes[start] = type;
+  for (let at = end - 1, rest = count; at > start; at--, rest = (rest / 10) | 0) bytes[at] = ZERO + (rest % 10);
+  return endLine(bytes, end);
+}
+
+function endLine(bytes: Buffer, at: number): number {
+  bytes[at] = CARRIAGE_RETURN;
+  bytes[at + 1] = LINE_FEED;
+  return at + 2;
 }
 
 /** Slices of the reply. */

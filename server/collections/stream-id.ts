@@ -2,7 +2,7 @@
  * Ids of a stream's entries: a time in ms and a number within it, as 16 big-endian bytes in a binary string. So their order is that of the
  * strings.
  */
-import { writeText } from '../../cluster/short-bytes.js';
+import { textOf, writeText } from '../../cluster/short-bytes.js';
 
 const PART_BYTES = 8;
 const PART_MAX = 2n ** 64n - 1n;
@@ -26,7 +26,7 @@ export const INVALID_ID = 'ERR Invalid stream ID specified as stream command arg
 export function idOf(ms: bigint, number: bigint): string {
   draftView.setBigUint64(0, ms);
   draftView.setBigUint64(PART_BYTES, number);
-  return draft.toString('latin1');
+  return textOf(draft);
 }
 
 export function partsOf(id: string): readonly [ms: bigint, number: bigint] {
@@ -42,7 +42,7 @@ export function idText(id: string): string {
 function partText(id: string, at: number): string {
   const high = quarter(id, at);
   // A number is faster, and exact below 2^53.
-  if (high < 2 ** 21) return String(high * 2 ** 32 + quarter(id, at + 4));
+  if (high < 2 ** 21) return `${high * 2 ** 32 + quarter(id, at + 4)}`;
   return String((BigInt(high) << 32n) + BigInt(quarter(id, at + 4)));
 }
 
@@ -68,10 +68,18 @@ function idBefore(id: string): string | undefined {
 
 /** The id of a new entry at this time, behind `last`. `place`: that of the adding node among those of the key. */
 export function idAt(nowMs: number, last: string, place: number): string | undefined {
+  // Rounding cannot make a time equal to the present one.
+  const sinceMs = nowMs - (quarter(last, 0) * 2 ** 32 + quarter(last, 4));
+  const next = sinceMs > 0 ? 0 : quarter(last, 12) + 1;
+  if (sinceMs > 0 || (sinceMs === 0 && quarter(last, 8) === place && next < 2 ** 32)) {
+    draftView.setUint32(0, nowMs / 2 ** 32);
+    draftView.setUint32(4, nowMs);
+    draftView.setUint32(8, place);
+    draftView.setUint32(12, next);
+    return textOf(draft);
+  }
   const [lastMs, lastNumber] = partsOf(last);
   const floor = BigInt(place) * NUMBERS_A_PLACE;
-  const ms = BigInt(nowMs);
-  if (ms > lastMs) return idOf(ms, floor);
   if (lastNumber < floor) return idOf(lastMs, floor);
   if (lastNumber + 1n < floor + NUMBERS_A_PLACE) return idOf(lastMs, lastNumber + 1n);
   return lastMs === PART_MAX ? idAfter(last) : idOf(lastMs + 1n, floor);

@@ -59,8 +59,10 @@ export function entryValue(writer: string, number: number, words: readonly Buffe
 /** Writes a safe integer as 64 bits. */
 export function writeWhole(bytes: Buffer, at: number, number: number): void {
   const high = Math.floor(number / 2 ** 32);
-  bytes.writeInt32BE(high, at);
-  bytes.writeUInt32BE(number - high * 2 ** 32, at + 4);
+  for (let byte = 0; byte < 4; byte++) {
+    bytes[at + byte] = high >> (24 - 8 * byte);
+    bytes[at + 4 + byte] = number >> (24 - 8 * byte);
+  }
 }
 
 export function entryId({ name }: Element): string {
@@ -157,6 +159,6 @@ export class StreamParts {
 
   /** Those among which this one is. */
   #beside(name: string): Map<string, Element> {
-    return name.startsWith(PART.counts) || name.startsWith(PART.group) ? this.notes : this.#others;
+    return name[0] === PART.counts || name[0] === PART.group ? this.notes : this.#others;
   }
 }

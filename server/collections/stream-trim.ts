@@ -56,7 +56,7 @@ function* trimAcknowledged(stream: Stream, { to }: Trim, count: number): Work<nu
   return ranks.length;
 }
 
-function countToTrim(stream: Stream, { to, isRough, limit }: Trim): number {
+export function countToTrim(stream: Stream, { to, isRough, limit }: Trim): number {
   const { length } = stream;
   const most = 'id' in to ? stream.countBefore(to.id) : Math.max(0, length - to.length);
   if (!isRough) return most;

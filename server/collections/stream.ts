@@ -19,6 +19,8 @@ export class Stream implements Open {
   readonly #writing: ElementLog;
   readonly #parts: StreamParts;
   #counts: StreamCounts;
+  /** The id that `add` was last called with, unless entries have arrived since. No entry has a higher one. */
+  #addedId: string | undefined;
   /** Made when it is first needed: few streams have any. */
   #producers: Producers | undefined;
   /** Also those of which only consumers are left, because another node has destroyed them meanwhile. */
@@ -57,6 +59,7 @@ export class Stream implements Open {
   /** That of the entry that was added last, which may be deleted. */
   get lastId(): string {
     const { lastId } = this.#counts;
+    if (lastId === this.#addedId) return lastId;
     const top = this.#entries.at(this.length - 1);
     return top === undefined || entryId(top) < lastId ? lastId : entryId(top);
   }
@@ -88,6 +91,8 @@ export class Stream implements Open {
     const entry = this.#writing.element(PART.entry + id, value);
     this.#entries.insert(this.length, entry);
     this.#counts.save();
+    this.#addedId = id;
+    if (this.#groups.size === 0) return;
     for (const group of this.#groups.values()) {
       // It was told to begin behind an id that did not exist yet.
       if (group.exists && group.lastId >= id && group.lost(entry)) group.save();
@@ -285,6 +290,7 @@ export class Stream implements Open {
       else this.#takePart(name, element);
     }
     this.#entries.take(entries);
+    this.#addedId = undefined;
     // What follows from all notes together, and from the entries, is worked out anew.
     this.#counts = new StreamCounts(this.#parts);
     const renewals = Array.from(this.#groups.values(), (group) => group.forgetNotes());

@@ -12,6 +12,21 @@ export function* eachOf<I>(items: Iterable<I>, use: (item: I) => void): Work<voi
   }
 }
 
+/** HOT PATH. Calls `use` for each index below `count`, and then `end`. Only a long loop costs a generator. */
+export function inSteps(count: number, use: (index: number) => void, end: () => void): Work<undefined> | undefined {
+  if (count > ITEMS_A_STEP) return steps(count, use, end);
+  for (let index = 0; index < count; index++) use(index);
+  return void end();
+}
+
+function* steps(count: number, use: (index: number) => void, end: () => void): Work<undefined> {
+  for (let index = 0; index < count; ) {
+    use(index);
+    if (++index % ITEMS_A_STEP === 0) yield;
+  }
+  end();
+}
+
 /** As `Array.from`. */
 export function* mapped<I, T>(items: Iterable<I>, map: (item: I) => T): Work<T[]> {
   const made: T[] = [];

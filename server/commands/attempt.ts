@@ -1,22 +1,21 @@
 /** Commands that take something from their keys, if there is anything. */
-import type { Keys } from '../../cluster/executor/keys.js';
-import type { Failure } from '../../cluster/failure.js';
+import type { Keys, RunWithin } from '../../cluster/executor/keys.js';
+import { toRead } from '../../cluster/executor/locked-key.js';
 import type { Address } from '../../cluster/ring/address.js';
-import type { ReplySlot } from '../net/reply-line.js';
-import type { Server } from '../server.js';
-import { type Call, refuse } from './command.js';
-import { refusesFailure } from './errors.js';
-import type { ErrorText } from './on-key.js';
-import { runSteps, type Steps } from './steps.js';
+import { type Call, finish } from './command.js';
+import { asCommandError, CommandError } from './command-error.js';
+import { errorOf } from './errors.js';
+import { type Program, runProgram } from './program.js';
+import { encoded, type Reply } from './reply.js';
 
 /** The whole reply. Undefined: there was nothing to take. */
-export type Attempted = Buffer | undefined | ErrorText | Failure;
+export type Attempted = Buffer | undefined | CommandError;
 
 export interface Attempt {
   /** All keys, in their order. */
   readonly addresses: readonly Address[];
   /** `isWaiting`: the command has waited for its keys. If one is of another type, that counts as missing. */
-  readonly steps: (within: Keys, isWaiting: boolean) => Steps<Attempted>;
+  readonly run: (within: Keys, isWaiting: boolean) => ReturnType<Program<Buffer | undefined>>;
   /** Gives back what it has taken, because the client has gone. Undefined: what it takes is not lost. */
   readonly putBack?: (keys: Keys) => void;
   /** Its keys need not be read as one step, nor is anything lost if nobody hears of the answer. */
@@ -25,23 +24,11 @@ export interface Attempt {
   readonly againMs?: () => number;
 }
 
-/** Runs it as one step, and answers. `answerNothing` writes the reply if there was nothing. */
-export function attemptOnce(
-  { server, slot, connection }: Call,
-  attempt: Attempt,
-  answerNothing: (out: ReplySlot['out']) => void,
-): void {
-  const { session } = connection;
-  const done = (result: Attempted): void => {
-    if (result === undefined) {
-      answerNothing(slot.out);
-      slot.complete();
-    } else {
-      answerAttempt(server, slot, result);
-    }
-  };
-  const isOne = attempt.addresses.length === 1;
-  if (isOne || attempt.isApart) runSteps(attempt.steps(session, false), done);
+/** Runs the attempt and replies. `emptyReply` is the reply if there was nothing to take. */
+export function attemptOnce(call: Call, attempt: Attempt, emptyReply: Reply): void {
+  const { session } = call.connection;
+  const done = (result: Attempted): void => finish(call, result === undefined ? emptyReply : replyOf(result));
+  if (attempt.addresses.length === 1) runProgram(session, (keys) => attempt.run(keys, false), done);
   else attemptInTurn(session, attempt, { isWaiting: false, isWanted: () => true }, done);
 }
 
@@ -51,38 +38,31 @@ export function attemptOnce(
  */
 export function attemptInTurn(
   session: Keys,
-  { addresses, steps, isApart = false }: Attempt,
+  { addresses, run, isApart = false }: Attempt,
   { isWaiting, isWanted }: { readonly isWaiting: boolean; readonly isWanted: () => boolean },
   done: (result: Attempted) => void,
 ): void {
-  if (isApart) {
-    runSteps(steps(session, isWaiting), done);
-    return;
-  }
+  const program: Program<Buffer | undefined> = (keys) => run(keys, isWaiting);
   let result: Attempted;
-  session.transact(
-    addresses.map((address) => ({ address, reads: true })),
-    (within, end) => {
-      const undo = within.savepoint();
-      runSteps(steps(within, isWaiting), (last) => {
-        const isLate = undo !== undefined && !isWanted();
-        // What has failed on the way takes nothing either.
-        if (isLate || (last !== undefined && 'code' in last)) undo?.();
-        result = isLate ? undefined : last;
-        end();
-      });
-    },
-    (failure) => done(failure ?? result),
-  );
+  const runLocked: RunWithin = (within, end) => {
+    const rollback = within.savepoint();
+    runProgram(within, program, (last) => {
+      const isLate = rollback !== undefined && !isWanted();
+      // An attempt that has failed halfway takes nothing either.
+      if (isLate || last instanceof CommandError) rollback?.();
+      result = isLate ? undefined : last;
+      end();
+    });
+  };
+  if (isApart) runProgram(session, program, done);
+  else session.transact(addresses.map(toRead), runLocked, (failure) => done(failure ? errorOf(failure) : result));
 }
 
-export function answerAttempt(server: Server, slot: ReplySlot, result: Exclude<Attempted, undefined>): void {
-  if (Buffer.isBuffer(result)) {
-    slot.out.raw(result);
-    slot.complete();
-  } else if ('error' in result) {
-    refuse(server, slot, result.error, 'latin1');
-  } else {
-    refusesFailure(server, slot, result);
-  }
+export function replyOf(result: Buffer | CommandError): Reply | CommandError {
+  return result instanceof CommandError ? result : encoded(result);
+}
+
+/** Throws the error again, unless the command has been waiting and the key now has another type. */
+export function ignoreIfWaiting(thrown: unknown, isWaiting: boolean): undefined {
+  if (!isWaiting || asCommandError(thrown).failure !== undefined) throw thrown;
 }

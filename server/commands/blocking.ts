@@ -7,14 +7,14 @@ import type { CollectionType } from '../../cluster/version/collection.js';
 import type { Outcome } from '../../cluster/waiting/line.js';
 import type { Block } from '../net/client-state.js';
 import type { ClientConnection } from '../net/connection.js';
-import type { ReplySlot } from '../net/reply-line.js';
 import { ownCopy } from '../resp/request-bytes.js';
 import type { Server } from '../server.js';
 import { parseDouble } from './arguments/double.js';
-import { type Attempt, type Attempted, answerAttempt, attemptInTurn, attemptOnce } from './attempt.js';
-import { type Call, refuse } from './command.js';
-import { UNBLOCKED } from './errors.js';
-import { readable, shownAt } from './shown-sibling.js';
+import { type Attempt, type Attempted, attemptInTurn, attemptOnce, replyOf } from './attempt.js';
+import { type Call, finish } from './command.js';
+import { CommandError, fail, UNBLOCKED } from './command-error.js';
+import { NULL_ARRAY, type Reply } from './reply.js';
+import { isShown } from './shown-sibling.js';
 
 const INT64_MAX = 2 ** 63;
 /** The longest delay of a timer. A longer wait takes several. */
@@ -32,17 +32,17 @@ interface Waited {
   /** Made anew for each attempt, as databases can be swapped meanwhile. `only`: those of its keys that may have something, as
    * binary strings; undefined: any. */
   readonly attempt: (only?: ReadonlySet<string>) => Attempt;
-  /** In a transaction or a script nobody waits. Writes the reply if there is nothing. */
-  readonly answerNothing: (out: ReplySlot['out']) => void;
+  /** In a transaction or a script nobody waits. This is the reply if there is nothing. */
+  readonly emptyReply: Reply;
 }
 
-/** A timeout in seconds as ms, or the text of an error. */
-export function timeoutOf(argument: Buffer): number | string {
+/** A timeout in seconds as ms. */
+export function timeoutOf(argument: Buffer): number {
   const seconds = parseDouble(argument);
-  if (seconds === undefined) return 'ERR timeout is not a float or out of range';
+  if (seconds === undefined) fail('ERR timeout is not a float or out of range');
   const ms = Math.ceil(seconds * 1000);
   // Redis has no larger numbers, and takes these for negative ones.
-  return ms < 0 || ms >= INT64_MAX ? 'ERR timeout is negative' : ms;
+  return ms < 0 || ms >= INT64_MAX ? fail('ERR timeout is negative') : ms;
 }
 
 /**
@@ -57,20 +57,20 @@ export function keptCall({ server, connection, slot, args }: Call): Call {
 
 /** Takes what is there, or waits. The client's later requests wait behind it. */
 export function attemptOrWait(call: Call, waited: Waited): void {
-  const { server, connection, slot } = call;
+  const { connection } = call;
   if (!connection.asksCluster || connection.executing > 0) {
-    attemptOnce(call, waited.attempt(), waited.answerNothing);
+    attemptOnce(call, waited.attempt(), waited.emptyReply);
     return;
   }
   connection.requests.suspend();
-  void new BlockingCommand(server, connection, slot, waited).run();
+  void new BlockingCommand(call, waited).run();
 }
 
 class BlockingCommand {
   readonly #server: Server;
   readonly #connection: ClientConnection;
   readonly #keys: Keys;
-  readonly #slot: ReplySlot;
+  readonly #call: Call;
   readonly #waited: Waited;
   /** When it came. */
   readonly #id: number;
@@ -82,12 +82,13 @@ class BlockingCommand {
   /** Whether it gives up, now or after the attempt that is under way. */
   #givesUp = false;
 
-  constructor(server: Server, connection: ClientConnection, slot: ReplySlot, waited: Waited) {
+  constructor(call: Call, waited: Waited) {
+    const { server, connection } = call;
     this.#id = server.node.hybridClock.next();
     this.#server = server;
     this.#connection = connection;
     this.#keys = connection.session;
-    this.#slot = slot;
+    this.#call = call;
     this.#waited = waited;
   }
 
@@ -122,9 +123,7 @@ class BlockingCommand {
     const mayHold: boolean[] = [];
     return new Promise((resolve) => {
       this.#keys.getTogether(addresses, (index, failure, object) => {
-        const address = addresses[index];
-        const isMissing = address !== undefined && shownAt(this.#server, address, readable(this.#server, object)) < 0;
-        mayHold[index] = failure !== undefined || !isMissing;
+        mayHold[index] = failure !== undefined || isShown(this.#server, addresses[index], object);
         if (--left > 0) return;
         resolve(addresses.filter((_address, at) => mayHold[at]).map(({ key }) => new Set([key])));
       });
@@ -146,7 +145,7 @@ class BlockingCommand {
     this.#isTrying = false;
     // Others of its keys may have something all the same.
     const isAboutSome = isWaiting && only !== undefined && !this.#givesUp;
-    if (isAboutSome && result !== undefined && 'error' in result) return this.#attempt(true);
+    if (isAboutSome && result instanceof CommandError && result.failure === undefined) return this.#attempt(true);
     const onlyReads = this.#waited.type === 'stream' && this.#waited.group === undefined;
     if (result === undefined || hasTakenNothing(result, isWaiting, onlyReads)) {
       if (connection.hasGone) this.#givesUp = true;
@@ -157,8 +156,8 @@ class BlockingCommand {
     }
     if (connection.hasGone && Buffer.isBuffer(result)) attempt.putBack?.(this.#keys);
     // How long it has waited says nothing about how fast it is.
-    if (isWaiting) this.#slot.startedUs = beganUs;
-    this.#finish(() => answerAttempt(this.#server, this.#slot, result));
+    if (isWaiting) this.#call.slot.startedUs = beganUs;
+    this.#finish(replyOf(result));
     return 'served';
   }
 
@@ -185,32 +184,26 @@ class BlockingCommand {
   }
 
   #giveUp(): void {
-    const server = this.#server;
-    const slot = this.#slot;
-    slot.startedUs = server.clock.monotonicUs();
-    this.#finish(() => {
-      if (this.#block.end === 'error') return refuse(server, slot, UNBLOCKED);
-      slot.out.nullArray();
-      slot.complete();
-    });
+    this.#call.slot.startedUs = this.#server.clock.monotonicUs();
+    this.#finish(this.#block.end === 'error' ? new CommandError(UNBLOCKED) : NULL_ARRAY);
   }
 
-  #finish(answer: () => void): void {
+  #finish(result: Reply | CommandError): void {
     const connection = this.#connection;
     this.#givesUp = true;
     this.#timer?.stop();
     this.#again?.stop();
     this.#server.node.waiting.end(this.#id);
     if (connection.block === this.#block) connection.block = undefined;
-    connection.requests.resumeWith(answer);
+    connection.requests.resumeWith(() => finish(this.#call, result));
   }
 }
 
 /** Whether it can wait on after a failure: what it wants to take is still there. */
 function hasTakenNothing(result: Exclude<Attempted, undefined>, isWaiting: boolean, onlyReads: boolean): boolean {
-  if (Buffer.isBuffer(result) || 'error' in result) return false;
+  if (Buffer.isBuffer(result) || result.failure === undefined) return false;
   // At first a client is told what is wrong, but not that others are busy with its keys.
-  if (!isWaiting) return result.code === 'Overloaded';
+  if (!isWaiting) return result.failure.code === 'Overloaded';
   if (onlyReads) return true;
-  return !mayHaveWritten(result);
+  return !mayHaveWritten(result.failure);
 }

@@ -4,6 +4,8 @@ import type { KeyFunction } from '../collections/key-type.js';
 import type { ClientConnection } from '../net/connection.js';
 import type { ReplySlot } from '../net/reply-line.js';
 import type { Server } from '../server.js';
+import { asCommandError, CommandError } from './command-error.js';
+import { type Reply, respond } from './reply.js';
 
 /**
  * A command, or one subcommand of a container, with its handler. What is left out is as Redis says of its command of that
@@ -33,6 +35,7 @@ export function described(row: CommandRow, container?: string): DescribedCommand
   return {
     complexity: 'O(1)',
     ...more,
+    run: catching(row.run),
     ...{ arity, flags, categories, since, group },
     ...(all.length > 0 && { arguments: all }),
     ...(inner && { subcommands: inner }),
@@ -40,8 +43,8 @@ export function described(row: CommandRow, container?: string): DescribedCommand
 }
 
 /**
- * Runs one command whose arity has been checked. Answers by writing one reply to `call.slot.out` (errors with `refuse`)
- * and then calling `call.slot.complete()`, at once or later. `call.args` belong to the handler, but share memory with other requests: who keeps them
+ * Runs one command whose arity has been checked. It answers once, at once or later: with `respond`, or by writing to `call.slot.out` and calling
+ * `call.slot.complete()`. Before it has written anything it may throw a `CommandError`. `call.args` share memory with other requests: a handler that keeps them
  * for long takes copies (`keptCall`).
  */
 export type Handler = (call: Call) => void;
@@ -67,6 +70,23 @@ export function refuse(server: Server, slot: ReplySlot, text: string, encoding: 
   }
   slot.out.error(text, encoding);
   slot.complete();
+}
+
+/** HOT PATH. Turns a `CommandError` of the handler into its reply. */
+export function catching(run: Handler): Handler {
+  return (call) => {
+    try {
+      run(call);
+    } catch (thrown) {
+      finish(call, asCommandError(thrown));
+    }
+  };
+}
+
+/** Answers with a reply or an error. */
+export function finish({ server, slot }: Call, result: Reply | CommandError): void {
+  if (result instanceof CommandError) refuse(server, slot, result.text, result.encoding);
+  else respond(slot, result);
 }
 
 /** The handler of a container. It never runs, because `dispatch` runs the subcommands. */

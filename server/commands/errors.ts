@@ -2,18 +2,9 @@ import type { Failure } from '../../cluster/failure.js';
 import { mayHaveWritten, tooFewRead } from '../../cluster/quorum/outcome.js';
 import type { ReplySlot } from '../net/reply-line.js';
 import type { Server } from '../server.js';
-import { type Call, refuse } from './command.js';
-
-/** Errors that several commands use. Clients look for these words of Redis. */
-export const SYNTAX_ERROR = 'ERR syntax error';
-export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
-/** For a client whose wait `CLIENT UNBLOCK` has ended with ERROR. */
-export const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
-
-/** The error for a wrong number of arguments. */
-export function wrongArity(fullName: string): string {
-  return `ERR wrong number of arguments for '${fullName}' command`;
-}
+import { type Call, finish, refuse } from './command.js';
+import { CommandError, caught } from './command-error.js';
+import type { Reply } from './reply.js';
 
 /**
  * The error that a client gets for a failure of the cluster. It always has the counts of replicas. Client libraries send a command again after
@@ -48,6 +39,15 @@ export function refusesFailure(server: Server, slot: ReplySlot, failure: Failure
   if (failure === undefined) return false;
   refuse(server, slot, failureText(failure));
   return true;
+}
+
+export function errorOf(failure: Failure): CommandError {
+  return new CommandError(failureText(failure), 'utf8', failure);
+}
+
+/** For callbacks. Answers with the failure if there is one, and otherwise with what `reply` returns or throws. */
+export function respondWith(call: Call, failure: Failure | undefined, reply: () => Reply): void {
+  finish(call, failure === undefined ? caught(reply) : errorOf(failure));
 }
 
 /** Answers once all nodes that can be reached were told of a change. The client's later requests wait for that. */

@@ -2,11 +2,9 @@ import type { Failure } from '../../cluster/failure.js';
 import { SharedOutcome } from '../../cluster/quorum/outcome.js';
 import { BYTES_AT_ONCE, KEYS_A_BATCH, KEYS_AT_ONCE } from '../admission/limits.js';
 import type { TurnGuest } from '../admission/turn-share.js';
-import type { ClientConnection } from '../net/connection.js';
-import type { ReplySlot } from '../net/reply-line.js';
-import type { Server } from '../server.js';
-import { type Call, refuse } from './command.js';
-import { refusesFailure } from './errors.js';
+import type { Call } from './command.js';
+import { respondWith } from './errors.js';
+import type { Reply } from './reply.js';
 
 /**
  * Runs a command with several keys part by part, and collects the results. The last part to arrive completes the reply.
@@ -15,11 +13,8 @@ import { refusesFailure } from './errors.js';
 export class Gather<T> implements TurnGuest {
   readonly #results: (T | undefined)[] = [];
   readonly #count: number;
-  readonly #server: Server;
-  readonly #connection: ClientConnection;
-  readonly #slot: ReplySlot;
-  readonly #answer: (results: readonly (T | undefined)[]) => unknown;
-  readonly #refusal: (results: readonly (T | undefined)[]) => string | undefined;
+  readonly #call: Call;
+  readonly #reply: (results: readonly (T | undefined)[]) => Reply;
   #parts: (from: number, end: number) => void = () => undefined;
   /** How many parts are asked for at a time, and the first that was not asked for. */
   #batch: number;
@@ -30,26 +25,15 @@ export class Gather<T> implements TurnGuest {
   /** For a command that writes: if a part fails, others may have taken effect. */
   readonly #written: SharedOutcome | undefined;
 
-  /**
-   * `answer` writes the reply once all `count` parts have succeeded; false: it does so later. If a part fails, its failure is the reply.
-   * `refusal` may give an error for replies that can't be made.
-   */
-  constructor(
-    { server, connection, slot }: Call,
-    count: number,
-    answer: (results: readonly (T | undefined)[]) => unknown,
-    refusal: (results: readonly (T | undefined)[]) => string | undefined = () => undefined,
-  ) {
-    this.#server = server;
-    this.#connection = connection;
-    this.#slot = slot;
+  /** `reply` is called once all `count` parts have succeeded, and may throw a `CommandError`. If a part fails, its failure is the reply. */
+  constructor(call: Call, count: number, reply: (results: readonly (T | undefined)[]) => Reply) {
+    this.#call = call;
     this.#count = count;
     this.#batch = count;
     this.#next = count;
     this.#missing = count;
-    this.#answer = answer;
-    this.#refusal = refusal;
-    if (slot.command?.row.flags.includes('write') === true) this.#written = new SharedOutcome();
+    this.#reply = reply;
+    if (call.slot.command?.row.flags.includes('write') === true) this.#written = new SharedOutcome();
   }
 
   /**
@@ -66,7 +50,7 @@ export class Gather<T> implements TurnGuest {
 
   /** As `ask`, for parts that are asked for together: those from one index to before another. */
   askTogether(parts: (from: number, end: number) => void, bytesEach = 0, keysEach = 1): void {
-    const { requests, asksCluster } = this.#connection;
+    const { requests, asksCluster } = this.#call.connection;
     const fitting = Math.ceil(BYTES_AT_ONCE / Math.max(1, bytesEach));
     // A transaction or a script has its keys already, and all has to be answered at once.
     if (!asksCluster || this.#count <= Math.max(1, Math.min(KEYS_AT_ONCE / keysEach, fitting))) {
@@ -77,12 +61,12 @@ export class Gather<T> implements TurnGuest {
     this.#batch = Math.max(1, Math.min(Math.floor(KEYS_A_BATCH / keysEach), fitting));
     this.#next = 0;
     if (requests.isAlone) this.goOnInTurn();
-    else requests.runAlone(this.#slot, () => this.goOnInTurn());
+    else requests.runAlone(this.#call.slot, () => this.goOnInTurn());
   }
 
   /** Asks for the next batch. */
   goOnInTurn(): void {
-    const { clock, share } = this.#connection.context;
+    const { clock, share } = this.#call.connection.context;
     const from = this.#next;
     this.#next = Math.min(this.#count, from + this.#batch);
     this.#missing = this.#next - from;
@@ -96,18 +80,11 @@ export class Gather<T> implements TurnGuest {
     this.#failure ??= failure;
     this.#written?.add(failure);
     if (--this.#missing > 0) return;
-    if (refusesFailure(this.#server, this.#slot, this.#written === undefined ? this.#failure : this.#written.failure))
-      return;
-    if (this.#next < this.#count) {
-      if (this.#connection.hasGone) this.#slot.complete();
-      else this.#connection.context.share.deferLong(this);
-      return;
-    }
-    const refusal = this.#refusal(this.#results);
-    if (refusal !== undefined) {
-      refuse(this.#server, this.#slot, refusal);
-      return;
-    }
-    if (this.#answer(this.#results) !== false) this.#slot.complete();
+    const { connection, slot } = this.#call;
+    const failed = this.#written === undefined ? this.#failure : this.#written.failure;
+    if (failed !== undefined || this.#next >= this.#count)
+      respondWith(this.#call, failed, () => this.#reply(this.#results));
+    else if (connection.hasGone) slot.complete();
+    else connection.context.share.deferLong(this);
   }
 }

@@ -1,14 +1,14 @@
 /** Whether a key has changed since it was read. */
-import type { CommandDone, Keys } from '../../cluster/executor/keys.js';
-import type { Failure } from '../../cluster/failure.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { decodeObject, encodeClock, type ObjectBytes } from '../../cluster/version/codec.js';
 import { decodeCollection } from '../../cluster/version/collection.js';
 import { newestKind } from '../../cluster/version/encoded.js';
 import { COLLECTION, LARGE } from '../../cluster/version/kinds.js';
-import { encodeRequest } from '../collections/key-function.js';
 import { MOMENT } from '../collections/sample.js';
 import type { Server } from '../server.js';
+import { inspect, readRow } from './key-access.js';
+import type { Steps } from './program.js';
 import { shownString } from './shown-sibling.js';
 
 /** The state of a key that no replica holds. */
@@ -33,22 +33,13 @@ export interface KeyMark {
   readonly moment?: number;
 }
 
-/** Reads how a key is. `done` may be called during this call. */
-export function markKey(
-  server: Server,
-  keys: Keys,
-  address: Address,
-  done: (failure: Failure | undefined, mark: KeyMark) => void,
-): void {
-  keys.get(address, undefined, (_state, failure, object) => {
-    const state = stateOf(server, address, object);
-    if (failure !== undefined || object === undefined || newestKind(object) !== LARGE) return done(failure, { state });
-    const answered: CommandDone = (failed, reply) => {
-      const [, counter] = /^:(\d+)/.exec(reply?.toString('latin1') ?? '') ?? [];
-      done(failed, { state, moment: counter === undefined ? server.node.hybridClock.next() : Number(counter) });
-    };
-    keys.command(address, encodeRequest([MOMENT], 2), answered, { isNext: true, isShared: false });
-  });
+/** Reads the state of a key. */
+export function* markKey(server: Server, keys: Keys, address: Address): Steps<KeyMark> {
+  const object = yield* readRow(keys, address);
+  const state = stateOf(server, address, object);
+  if (object === undefined || newestKind(object) !== LARGE) return { state };
+  const [, counter] = /^:(\d+)/.exec((yield* inspect(keys, address, [MOMENT], false)).toString('latin1')) ?? [];
+  return { state, moment: counter === undefined ? server.node.hybridClock.next() : Number(counter) };
 }
 
 /**

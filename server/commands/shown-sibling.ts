@@ -36,10 +36,22 @@ export function isCollection(object: ObjectBytes, offset: number): boolean {
 }
 
 /** When the key expires whose sibling at `offset` is shown: ms since 1970; 0: never. */
-export function shownExpiryMs(object: ObjectBytes, offset: number): number {
+function shownExpiryMs(object: ObjectBytes, offset: number): number {
   const expiryMs = siblingExpiryMs(object, offset);
   if (expiryMs === 0 || siblingKind(object, offset) !== COLLECTION) return expiryMs;
   return keyExpiryOf({ value: storedValue(object, offset), expiryMs });
+}
+
+/** When the key expires: ms since 1970; 0: never. Undefined if a plain read shows nothing. */
+export function expiryOfKey(server: Server, address: Address, object: ObjectBytes | undefined): number | undefined {
+  const read = readable(server, object);
+  const at = shownAt(server, address, read);
+  return read === undefined || at < 0 ? undefined : shownExpiryMs(read, at);
+}
+
+/** Whether a plain read shows a value. */
+export function isShown(server: Server, address: Address, object: ObjectBytes | undefined): boolean {
+  return shownAt(server, address, readable(server, object)) >= 0;
 }
 
 /** The type of the value that a plain read shows now, as Redis names it. Undefined if there is none. */

@@ -1,7 +1,7 @@
 /** `REPLCONF`, `SYNC` and `PSYNC`: `redis-cli --rdb` gets a dump file of the whole cluster, and a replica of Redis what changes behind it. */
 import { keyword } from '../commands/arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../commands/command.js';
-import { SYNTAX_ERROR } from '../commands/errors.js';
+import { SYNTAX_ERROR } from '../commands/command-error.js';
 import type { FileContent } from '../dump-files/export-keys.js';
 import type { ClientConnection } from '../net/connection.js';
 import type { Server } from '../server.js';

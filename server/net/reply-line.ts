@@ -105,6 +105,12 @@ export class ReplySlot {
     whenComplete?.();
   }
 
+  /** Completes the slot with an encoded reply. */
+  send(reply: Buffer): void {
+    this.out.raw(reply);
+    this.complete();
+  }
+
   /** Bytes in the slot's own buffer, which are not in the connection's buffer yet. */
   get ownLength(): number {
     return this.usesOwn && this.own !== undefined ? this.own.length : 0;

@@ -1,4 +1,5 @@
 import type { Clock } from '../../cluster/ports/clock.js';
+import { textOf } from '../../cluster/short-bytes.js';
 import { SLOW_ARGUMENT_BYTES_MAX, SLOW_ARGUMENTS_MAX, SLOW_LEFT_MIN } from './limits.js';
 
 /** One slow request. */
@@ -80,6 +81,6 @@ function cut(args: readonly Buffer[], count: number): string[] {
 /** A copy. A slice would keep the whole buffer in memory. */
 function cutArgument(argument: Buffer): string {
   const more = argument.length - SLOW_ARGUMENT_BYTES_MAX;
-  if (more <= 0) return argument.toString('latin1');
+  if (more <= 0) return textOf(argument);
   return `${argument.toString('latin1', 0, SLOW_ARGUMENT_BYTES_MAX)}... (${more} more bytes)`;
 }

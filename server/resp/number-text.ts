@@ -7,7 +7,7 @@ const DIGITS_MAX = 100;
 export function doubleText(value: number): string {
   if (Number.isNaN(value)) return 'nan';
   if (!Number.isFinite(value)) return value < 0 ? '-inf' : 'inf';
-  if (Number.isInteger(value) && Math.abs(value) < 1e17) return Object.is(value, -0) ? '-0' : String(value);
+  if (Number.isInteger(value) && Math.abs(value) < 1e17) return Object.is(value, -0) ? '-0' : `${value}`;
   const [digits = '', exponent = ''] = rounded(value, DOUBLE_DIGITS - 1, 'toExponential').split('e');
   const power = Number(exponent);
   if (power >= DOUBLE_DIGITS || power < -4) {

@@ -72,9 +72,11 @@ export abstract class ReplyMemory {
   /** A copy of all that was written, which is then forgotten. Nobody may change it. */
   takeAll(): Buffer {
     if (this.chunks === undefined) {
-      const few = (this.filled <= SHARED_BYTES_MAX ? sharedCopyOf : copyOf)(this.bytes, 0, this.filled);
-      const memory = this.dropFirst();
-      if (memory !== undefined) this.pool.give(memory);
+      const { bytes, filled } = this;
+      this.filled = 0;
+      const few = filled <= SHARED_BYTES_MAX ? sharedCopyOf(bytes, 0, filled) : copyOf(bytes, 0, filled);
+      // Short memory stays for the next reply, until `clear`.
+      if (bytes.length > REPLY_BYTES_KEPT) this.clear();
       return few;
     }
     const all = Buffer.allocUnsafe(this.length);

@@ -6,6 +6,7 @@ import { doubleText } from '../resp/number-text.js';
 import functions from './functions.lua.js';
 import { LUA_LIBRARIES } from './lua-libraries.js';
 import { LUA_REGISTRY, type LuaMachine, STATUS, type State, TYPE } from './lua-machine.js';
+import { MsgpackReader } from './msgpack-reader.js';
 import { type LibraryFunction, noRun, type Run, type Stop } from './script-host.js';
 import { pushReply } from './values.js';
 
@@ -47,7 +48,9 @@ export class HostFunctions {
   /** Pushes the table that the prelude gets. */
   push(): void {
     const { L, lua: api } = this.#lua;
+    const msgpack = new MsgpackReader(this.#lua, () => calls.takesLong());
     const calls: Record<string, () => number> = {
+      readMsgpack: () => msgpack.read(),
       call: () => this.#call(true),
       pcall: () => this.#call(false),
       checkcommand: () => this.#checkCommand(),
@@ -100,13 +103,14 @@ export class HostFunctions {
   /** `redis.call` and `redis.pcall`. */
   #call(raises: boolean): number {
     const { L, lua: api } = this.#lua;
-    const count = api.lua_gettop(L);
+    const count = this.#lua.top;
     if (count === 0) return this.#fail(NO_ARGUMENT, raises);
     const args = this.#arguments(count);
     if (args === undefined) return this.#fail(WRONG_ARGUMENT, raises);
     const reply = this.run.host.call(args, this.run.resp);
     if (!(reply instanceof Uint8Array)) return this.#end(reply);
-    if (++this.#calls % WATCH_CALLS === 0 || count + reply.length > LONG_CALL) this.#lua.watchNext();
+    const mayBeDue = ++this.#calls % WATCH_CALLS === 0 || count + reply.length > LONG_CALL;
+    if (mayBeDue && this.run.host.hasTimeLeft?.() !== true) this.#lua.watchNext();
     pushReply(this.#lua, reply);
     return raises && reply[0] === MINUS ? api.lua_error(L) : 1;
   }
@@ -114,11 +118,11 @@ export class HostFunctions {
   /** Undefined: one of them can't be part of a command. */
   #arguments(count: number): Buffer[] | undefined {
     const { L, lua: api } = this.#lua;
-    const args: Buffer[] = [];
+    const args = new Array<Buffer>(count);
     for (let at = 1; at <= count; at++) {
       const text = this.#lua.stringArgument(at);
       if (text === undefined && api.lua_type(L, at) !== TYPE.number) return undefined;
-      args.push(text ?? bytesOfText(doubleText(api.lua_tonumber(L, at))));
+      args[at - 1] = text ?? bytesOfText(doubleText(api.lua_tonumber(L, at)));
     }
     return args;
   }

@@ -8,7 +8,8 @@ import struct from './lua/struct.lua.js';
 
 /**
  * The libraries that Redis adds to those of Lua 5.1, and the one that it changes. Each is a chunk that returns the library's table, and a text
- * of its own: what several need stands in front. `cjson` takes one argument, the value of `cjson.null`: Redis has a light userdata of 0.
+ * of its own: what several need stands in front. Each chunk gets the value of `cjson.null`, a light userdata of 0 as in Redis, and
+ * `MsgpackReader.read`.
  */
 export const LUA_LIBRARIES = {
   bit: argumentsOfC + bit,

@@ -6,7 +6,8 @@
  * be left by an exception, which it must let through.
  */
 import { copyBytes, copyOf, sharedCopyOf, writeText } from '../../cluster/short-bytes.js';
-import { readU16, readU32 } from '../../cluster/version/words.js';
+import { readU16 } from '../../cluster/version/words.js';
+import type { ReplyBuffer } from '../resp/reply-buffer.js';
 
 /** A Lua state: a pointer. */
 export type State = number;
@@ -89,12 +90,17 @@ const WATCH_INSTRUCTIONS = 1_000;
 /** Where a `lua_State` has `nCcalls` and `baseCcalls`, of 16 bits each. The API does not tell them. */
 const C_CALLS_AT = 52;
 const BASE_C_CALLS_AT = 54;
-/** Where it has `base`; the size of a value there, and where that has its type; where a string has its length and its bytes. */
+/** Where it has `base` and `top`; the size of a value there, and where that has its type; where a string has its length and its bytes. */
 const BASE_AT = 12;
+const TOP_AT = 8;
 const VALUE_BYTES = 16;
 const TYPE_AT = 8;
 const LENGTH_AT = 12;
 const TEXT_AT = 16;
+/** Where a table has the logarithm of the size of its hash part, and the pointer to that. */
+const NODES_LOG_AT = 7;
+const NODES_AT = 16;
+
 const PAGE_BYTES = 65_536;
 const SCRATCH_BYTES = 4096;
 /** What system calls answer: no such function. */
@@ -121,6 +127,7 @@ export class LuaMachine {
   L: State;
   /** The memory of Lua. It is another buffer after it has grown. */
   bytes: Buffer;
+  #view: DataView;
   #hook = 0;
   /** The functions of the module that `#invoke` has called, by their places in its table. */
   readonly #invoked = new Map<number, (...args: number[]) => unknown>();
@@ -152,8 +159,10 @@ export class LuaMachine {
       throw new Error('Lua has ended itself');
     };
     const instance = new WebAssembly.Instance(module, imports);
-    this.lua = instance.exports as unknown as LuaExports;
+    // V8 keeps the exports in a dictionary. As a prototype's properties they are constants to the compiler.
+    this.lua = Object.create({ ...instance.exports }) as LuaExports;
     this.bytes = Buffer.from(this.lua.memory.buffer);
+    this.#view = new DataView(this.bytes.buffer);
     this.lua.__wasm_call_ctors();
     this.#scratch = this.lua.malloc(SCRATCH_BYTES);
     this.L = this.lua.luaL_newstate();
@@ -162,6 +171,28 @@ export class LuaMachine {
   /** Whether no function of C and no metamethod is between what runs and the beginning of its coroutine. */
   get canYield(): boolean {
     return readU16(this.bytes, this.L + C_CALLS_AT) <= readU16(this.bytes, this.L + BASE_C_CALLS_AT);
+  }
+
+  /** As `lua_gettop`. This and the next two members save a call into Lua. */
+  get top(): number {
+    return (this.#word(this.L + TOP_AT) - this.#word(this.L + BASE_AT)) / VALUE_BYTES;
+  }
+
+  /** False if the table at the top of the stack has only an array part. */
+  get mayHaveFields(): boolean {
+    const table = this.#word(this.#word(this.L + TOP_AT) - VALUE_BYTES);
+    return this.bytes[table + NODES_LOG_AT] > 0 || this.#word(this.#word(table + NODES_AT) + TYPE_AT) !== TYPE.nil;
+  }
+
+  pushNumber(value: number): void {
+    const top = this.#word(this.L + TOP_AT);
+    this.#view.setFloat64(top, value, true);
+    this.#view.setInt32(top + TYPE_AT, TYPE.number, true);
+    this.#view.setInt32(this.L + TOP_AT, top + VALUE_BYTES, true);
+  }
+
+  #word(at: number): number {
+    return this.#view.getInt32(at, true);
   }
 
   /** Makes a function known to Lua: a pointer for `lua_pushcclosure`. */
@@ -213,16 +244,22 @@ export class LuaMachine {
   /** A copy of the string or number at `index`. Undefined if it is neither. */
   bytesAt(index: number): Buffer | undefined {
     const start = this.lua.lua_tolstring(this.L, index, this.#scratch);
-    return start === 0 ? undefined : copyOf(this.bytes, start, start + readU32(this.bytes, this.#scratch));
+    return start === 0 ? undefined : copyOf(this.bytes, start, start + this.#word(this.#scratch));
+  }
+
+  /** Writes the string at the top of the stack as a reply. */
+  writeString(out: ReplyBuffer): void {
+    const text = this.#word(this.#word(this.L + TOP_AT) - VALUE_BYTES);
+    out.bulkSlice(this.bytes, text + TEXT_AT, text + TEXT_AT + this.#word(text + LENGTH_AT));
   }
 
   /** The argument at `place`, from 1 to `lua_gettop`, if it is a string. It is read without a call into Lua. Nobody may change it. */
   stringArgument(place: number): Buffer | undefined {
     const { bytes } = this;
-    const value = readU32(bytes, this.L + BASE_AT) + (place - 1) * VALUE_BYTES;
+    const value = this.#word(this.L + BASE_AT) + (place - 1) * VALUE_BYTES;
     if (bytes[value + TYPE_AT] !== TYPE.string) return undefined;
-    const text = readU32(bytes, value);
-    return sharedCopyOf(bytes, text + TEXT_AT, text + TEXT_AT + readU32(bytes, text + LENGTH_AT));
+    const text = this.#word(value);
+    return sharedCopyOf(bytes, text + TEXT_AT, text + TEXT_AT + this.#word(text + LENGTH_AT));
   }
 
   textAt(index: number): string | undefined {
@@ -284,6 +321,7 @@ export class LuaMachine {
     try {
       memory.grow(Math.ceil(missing / PAGE_BYTES));
       this.bytes = Buffer.from(memory.buffer);
+      this.#view = new DataView(memory.buffer);
       return true;
     } catch {
       return false;

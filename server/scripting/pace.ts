@@ -46,6 +46,10 @@ export class Pace {
     return this.#slowUs > SHORT_US_MAX + this.calls * DISTANT_CALL_US;
   }
 
+  get hasTimeLeft(): boolean {
+    return this.#clock.monotonicUs() - this.#beganUs < this.#sliceUs / 2;
+  }
+
   /** What the script has to do now. `long`: it has to go to another thread. */
   next(look: Look): 'pause' | 'long' | undefined {
     if (look === 'before long work') return 'long';

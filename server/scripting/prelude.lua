@@ -3,6 +3,7 @@
 --   version, versionNumber                              of Redis
 --   functions                                           the text of functions.lua
 --   libraries, null                                     by name, the text of cjson and its like; the value of `cjson.null`
+--   readMsgpack                                         decodes one value for cmsgpack
 --   isStopping                                          tells whether the host has ended the script
 --   look                                                lets the host look whether the script has to end
 --   threadFor, hasPaused, isHidden                      for the coroutines in which a script and its `pcall`s run, so that it can pause
@@ -215,7 +216,7 @@ globals.redis = protected(redis)
 globals.string = protected(texts)
 globals.table = protected(table)
 for name, text in pairs(host.libraries) do
-  globals[name] = protected(loadstring(text, '@' .. name)(host.null))
+  globals[name] = protected(loadstring(text, '@' .. name)(host.null, host.readMsgpack))
 end
 
 local function missing(_, name)

@@ -36,12 +36,13 @@ export interface ScriptRights {
   /** Takes the messages that it publishes. */
   readonly outbox: Outgoing[];
   /** Hears of the first keys of commands. */
-  readonly uses: (key: Buffer) => void;
+  readonly uses: ((key: Buffer) => void) | undefined;
   readonly record: ScriptRecord;
 }
 
 /** What a command's row means for scripts. */
 interface Traits {
+  readonly run: Handler;
   readonly isAllowed: boolean;
   readonly writes: boolean;
   readonly publishes: boolean;
@@ -50,14 +51,31 @@ interface Traits {
 
 const TRAITS = new WeakMap<Command, Traits>();
 
+/** Takes the replies of a script's commands. */
+class ScriptSlot extends ReplySlot {
+  /** A reply that came encoded, and need not pass through `out`. */
+  sent: Buffer | undefined;
+
+  constructor(out: ReplyBuffer) {
+    super({ out, isNext: () => true, newBuffer: () => out, complete: () => undefined });
+  }
+
+  override send(reply: Buffer): void {
+    this.sent = reply;
+    this.isComplete = true;
+  }
+}
+
+/** Commands run one at a time, so all scripts of a server share a slot. */
+const SLOTS = new WeakMap<Server, ScriptSlot>();
+
 export class ScriptCalls implements ScriptHost {
   readonly #server: Server;
   readonly #connection: ClientConnection;
   readonly #keys: Keys;
   readonly #rights: ScriptRights;
   readonly #pace: Pace;
-  /** For one command after the other. */
-  #slot: ReplySlot;
+
   /** The database that the script has selected. */
   #selected: number;
   #hasWritten = false;
@@ -68,34 +86,34 @@ export class ScriptCalls implements ScriptHost {
     this.#keys = keys;
     this.#rights = rights;
     this.#pace = pace;
-    this.#slot = slotFor(connection.replies.newBuffer());
     this.#selected = connection.selected;
   }
 
   call(args: Buffer[], resp: 2 | 3): Buffer | Stop {
     this.#pace.calls++;
     const command = this.#find(args);
-    const refusal =
-      command === undefined ? 'ERR Unknown Redis command called from script' : this.#refusal(command, args);
-    if (command === undefined || refusal !== undefined) {
-      this.#rights.record.rejected(command, refusal ?? '');
-      return Buffer.from(`-${refusal}\r\n`, 'latin1');
-    }
-    this.#hasWritten ||= this.#traits(command, args).writes;
+    if (command === undefined) return this.#reject(command, 'ERR Unknown Redis command called from script');
+    const traits = TRAITS.get(command) ?? this.#traits(command, args);
+    const refusal = this.#refusal(command, traits, args);
+    if (refusal !== undefined) return this.#reject(command, refusal);
+    this.#hasWritten ||= traits.writes;
     const connection = this.#connection;
-    const slot = this.#slot;
+    const slot = SLOTS.get(this.#server) ?? this.#newSlot();
     const { out } = slot;
-    out.resp = resp;
+    slot.resp = out.resp = resp;
+    out.isOverfull = false;
     slot.isComplete = false;
     const { session, selected, outbox } = connection;
     // Keys that the script does not name are read after this.
     if (connection.tracker !== undefined) this.#server.tracking.reads(connection, connection.tracker, args);
     connection.session = this.#keys;
     connection.outbox = this.#rights.outbox;
-    if (args[1] !== undefined) this.#rights.uses(args[1]);
+    if (args[1] !== undefined) this.#rights.uses?.(args[1]);
     connection.selected = this.#selected;
     if (this.#server.events.areOn) connection.session = this.#server.events.watched(connection, command);
-    (command.row.run as Handler)({ server: this.#server, connection, args, slot });
+    traits.run({ server: this.#server, connection, args, slot });
+    const { sent } = slot;
+    slot.sent = undefined;
     this.#selected = connection.selected;
     const db = connection.selected;
     connection.session = session;
@@ -107,12 +125,11 @@ export class ScriptCalls implements ScriptHost {
     }
     if (!slot.isComplete) {
       // What it still writes is for nobody.
-      this.#slot = slotFor(connection.replies.newBuffer());
+      this.#newSlot();
       this.#server.log.error({ command: command.fullName }, 'a command did not answer a script at once');
-      this.#rights.record.rejected(command, NOT_ALLOWED);
-      return Buffer.from(`-${NOT_ALLOWED}\r\n`);
+      return this.#reject(command, NOT_ALLOWED);
     }
-    const reply = out.takeAll();
+    const reply = sent ?? out.takeAll();
     this.#rights.record.ran(command, args, db, reply);
     const isWrongCount = reply[0] === ERROR && reply.toString('latin1', 0, WRONG_ARITY.length) === WRONG_ARITY;
     return isWrongCount ? Buffer.from(`-${WRONG_COUNT}\r\n`) : reply;
@@ -132,12 +149,26 @@ export class ScriptCalls implements ScriptHost {
     return this.#pace.next(look);
   }
 
+  hasTimeLeft(): boolean {
+    return this.#pace.hasTimeLeft;
+  }
+
+  #newSlot(): ScriptSlot {
+    const slot = new ScriptSlot(this.#connection.replies.newBuffer());
+    SLOTS.set(this.#server, slot);
+    return slot;
+  }
+
+  #reject(command: Command | undefined, error: string): Buffer {
+    this.#rights.record.rejected(command, error);
+    return Buffer.from(`-${error}\r\n`, 'latin1');
+  }
+
   #traits(command: Command, args: readonly Buffer[]): Traits {
-    const known = TRAITS.get(command);
-    if (known !== undefined) return known;
     const { flags, name } = command.row;
     const container = this.#server.commands.find(args[0]);
     const traits = {
+      run: command.row.run as Handler,
       isAllowed: [command, container].some((each) => each && answersAtOnce(each.row)),
       writes: flags.includes('write'),
       publishes: PUBLISHING.includes(name),
@@ -148,15 +179,13 @@ export class ScriptCalls implements ScriptHost {
   }
 
   #find(args: readonly Buffer[]): Command | undefined {
-    const [name, subcommandName] = args;
-    const command = name && this.#server.commands.find(name);
-    if (command?.subcommands === undefined || subcommandName === undefined) return command;
-    return command.subcommands.find(subcommandName);
+    const command = args[0] && this.#server.commands.find(args[0]);
+    return command?.subcommands === undefined || args.length < 2 ? command : command.subcommands.find(args[1]);
   }
 
-  #refusal(command: Command, args: readonly Buffer[]): string | undefined {
+  #refusal(command: Command, traits: Traits, args: readonly Buffer[]): string | undefined {
     if (!command.takes(args.length)) return WRONG_COUNT;
-    const { isAllowed, writes, publishes, needsMemory } = this.#traits(command, args);
+    const { isAllowed, writes, publishes, needsMemory } = traits;
     if (!isAllowed) return NOT_ALLOWED;
     if (this.#rights.isReadonly && (writes || publishes))
       return 'ERR Write commands are not allowed from read-only scripts.';
@@ -172,8 +201,4 @@ export class ScriptCalls implements ScriptHost {
     if (denial === undefined) return undefined;
     return REFUSALS[denial.kind];
   }
-}
-
-function slotFor(out: ReplyBuffer): ReplySlot {
-  return new ReplySlot({ out, isNext: () => true, newBuffer: () => out, complete: () => undefined });
 }

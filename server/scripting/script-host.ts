@@ -29,6 +29,8 @@ export interface ScriptHost {
   log(level: number, text: string): void;
   /** Is asked now and then. `pause` is only for a script that can: it goes on later. */
   mustStop(look: Look): Stop | 'pause' | undefined;
+  /** True if `mustStop` need not be called yet. Unlike that call, this one does not interrupt the interpreter. */
+  hasTimeLeft?(): boolean;
 }
 
 /** Where a script is. It can't pause in what a function of C has called. `before long work`: what comes next can't be ended. */

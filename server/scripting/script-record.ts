@@ -22,6 +22,7 @@ export class ScriptRecord {
 
   /** The script begins, for the first time or anew. */
   begin(): void {
+    if (this.#ran.length + this.#errors.length === 0) return;
     this.#ran = [];
     this.#failed = [];
     this.#rejected = [];

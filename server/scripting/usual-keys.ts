@@ -55,7 +55,7 @@ export class UsualKeys {
   readonly #numbers = new Map<string, Numbers>();
 
   expect(script: string, keys: readonly string[], args: readonly Buffer[]): Expected {
-    const names = new Set<string>();
+    let names: string[] = [];
     const given: { readonly name: string; readonly number: number; readonly numbers: Numbers }[] = [];
     for (const { key, tail, joint, middle, suffix, seen } of this.#forms.get(script) ?? []) {
       const whole = keys[key];
@@ -65,16 +65,16 @@ export class UsualKeys {
       if (numbers !== undefined) {
         const number = numbers.last + ++numbers.given;
         given.push({ name: start + number + suffix, number, numbers });
-        names.add(start + number + suffix);
-      } else if (middle === 'nothing') names.add(start + suffix);
+        names.push(start + number + suffix);
+      } else if (middle === 'nothing') names.push(start + suffix);
       else if (middle !== 'next number' && args[middle] !== undefined)
-        names.add(start + binaryText(args[middle]) + suffix);
+        names.push(start + binaryText(args[middle]) + suffix);
     }
-    if (names.size > 0) for (const key of keys) names.delete(key);
+    if (names.length > 0) names = [...new Set(names)].filter((name) => !keys.includes(name));
     let namesAll = true;
     return {
       mayNeedMore: (this.#naming.get(script) ?? 0) < NAMING_RUNS_MIN,
-      names: [...names],
+      names,
       lacked: (missing) => {
         namesAll = false;
         this.#lacked(
@@ -85,7 +85,7 @@ export class UsualKeys {
         );
       },
       ended: (isUsed) => {
-        if (namesAll && ![...names].some(isUsed)) this.#naming.set(script, (this.#naming.get(script) ?? 0) + 1);
+        if (namesAll && !names.some(isUsed)) this.#naming.set(script, (this.#naming.get(script) ?? 0) + 1);
         else this.#naming.set(script, 0);
         forget(this.#naming, SCRIPTS_MAX);
         for (const { name, number, numbers } of given) {
@@ -154,8 +154,9 @@ function withoutNumber(start: string, suffix: string): string {
 
 /** Forgets what came first. */
 function forget(known: Map<string, unknown>, most: number): void {
+  if (known.size <= most) return;
   const [oldest] = known.keys();
-  if (known.size > most && oldest !== undefined) known.delete(oldest);
+  if (oldest !== undefined) known.delete(oldest);
 }
 
 /** What a name shares with a key: all of the key, or its beginning up to a separator. */

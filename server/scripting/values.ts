@@ -29,7 +29,7 @@ export function pushReply(machine: LuaMachine, bytes: Buffer, start = 0): number
       lua.lua_rawset(L, -3);
       return next;
     case ':':
-      lua.lua_pushnumber(L, integerIn(bytes, start + 1, end));
+      machine.pushNumber(integerIn(bytes, start + 1, end));
       return next;
     case '$': {
       const length = integerIn(bytes, start + 1, end);
@@ -129,7 +129,7 @@ export function writeValue(machine: LuaMachine, out: ReplyBuffer, scriptResp: 2 
   const { lua, L } = machine;
   switch (lua.lua_type(L, -1)) {
     case TYPE.string:
-      out.bulk(machine.bytesAt(-1) ?? Buffer.alloc(0));
+      machine.writeString(out);
       break;
     case TYPE.number:
       out.integer(toInteger(lua.lua_tonumber(L, -1)));
@@ -143,7 +143,8 @@ export function writeValue(machine: LuaMachine, out: ReplyBuffer, scriptResp: 2 
     }
     case TYPE.table:
       if (depth >= DEPTH_MAX || lua.lua_checkstack(L, 8) === 0) out.error('ERR reached lua stack limit');
-      else writeTable(machine, out, scriptResp, depth);
+      else if (machine.mayHaveFields) writeTable(machine, out, scriptResp, depth);
+      else writeArray(machine, out, scriptResp, depth);
       break;
     default:
       out.nullBulk();
@@ -180,22 +181,27 @@ function writeTable(machine: LuaMachine, out: ReplyBuffer, scriptResp: 2 | 3, de
     out.verbatim(machine.textAt(-1) ?? 'txt', machine.bytesAt(-2)?.toString() ?? '');
     lua.lua_settop(L, -3);
   } else {
-    let count = 0;
-    for (;;) {
-      lua.lua_rawgeti(L, -1, count + 1);
-      const isEnd = lua.lua_type(L, -1) === TYPE.nil;
-      lua.lua_settop(L, -2);
-      if (isEnd) break;
-      count++;
-    }
-    out.array(count);
-    for (let at = 1; at <= count; at++) {
-      lua.lua_rawgeti(L, -1, at);
-      writeValue(machine, out, scriptResp, depth + 1);
-    }
+    writeArray(machine, out, scriptResp, depth);
     return;
   }
   lua.lua_settop(L, -2);
+}
+
+/** The items of the table at the top, up to the first nil. */
+function writeArray(machine: LuaMachine, out: ReplyBuffer, scriptResp: 2 | 3, depth: number): void {
+  const { lua, L } = machine;
+  let count = 0;
+  for (; ; count++) {
+    lua.lua_rawgeti(L, -1, count + 1);
+    const isEnd = lua.lua_type(L, -1) === TYPE.nil;
+    lua.lua_settop(L, -2);
+    if (isEnd) break;
+  }
+  out.array(count);
+  for (let at = 1; at <= count; at++) {
+    lua.lua_rawgeti(L, -1, at);
+    writeValue(machine, out, scriptResp, depth + 1);
+  }
 }
 
 /** The keys of the table at the top as a set, or with their values as a map. */

@@ -1,5 +1,6 @@
 /** Staged: a node dies when a large collection has been copied in part. Its rows come first, and its head, without which nobody sees them, last. */
 import test from 'ava';
+import { workNow } from '../../cluster/collections/key-command.js';
 import { AHEAD_MS_MAX, ROWS_AT_ONCE } from '../../cluster/collections/limits.js';
 import { LOT_COLLECTION_MIN } from '../../cluster/replica/limits.js';
 import { STORED } from '../../cluster/replica/replica.js';
@@ -7,7 +8,6 @@ import { WarmUp } from '../../cluster/replica/warm-up.js';
 import { isElement } from '../../cluster/ring/address.js';
 import { newestLiveSibling } from '../../cluster/version/encoded.js';
 import { copyCollection } from '../../server/commands/keys/put-collection.js';
-import { runSteps } from '../../server/commands/steps.js';
 import { longTest } from '../long-test.js';
 import { byMode, sampledVariants } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
@@ -32,14 +32,9 @@ function copy(story: Story, machine: Machine, from: string, to: string, replaces
     const open = source && within.openKey(source);
     // It runs again, with the elements.
     if (within.missing?.length) return;
-    if (open === undefined || target === undefined) throw new Error('the source is not there');
+    if (open?.live.type.name === undefined || target === undefined) throw new Error('the source is not there');
     const collection = { type: open.live.type.name, expiryMs: open.expiryMs, each: () => open.live.each() };
-    await new Promise((resolve) =>
-      runSteps(
-        copyCollection(within, target, collection, replaces, () => within.runsAlone()),
-        resolve,
-      ),
-    );
+    workNow(copyCollection(within, target, collection, replaces, () => within.runsAlone()));
   });
 }
 

@@ -9,7 +9,8 @@ import { CATEGORIES, isCategory } from '../../catalogue/categories.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse, runSubcommand } from '../command.js';
-import { answerOnceTold, NOT_AN_INTEGER, wrongArity } from '../errors.js';
+import { NOT_AN_INTEGER, wrongArity } from '../command-error.js';
+import { answerOnceTold } from '../errors.js';
 import { writeLogEntry, writeText, writeUser } from './acl-replies.js';
 import { aclRows } from './acl-rows.js';
 

@@ -11,7 +11,8 @@ import type { ClientConnection } from '../../net/connection.js';
 import type { Server } from '../../server.js';
 import { secretValues } from '../arguments/secret-arguments.js';
 import { type Call, type CommandRow, refuse, runSubcommand } from '../command.js';
-import { answerOnceTold, SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
+import { answerOnceTold } from '../errors.js';
 import { HELP_ROW } from '../subcommand-help.js';
 
 function get({ server, args, slot }: Call) {

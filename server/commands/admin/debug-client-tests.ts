@@ -4,14 +4,15 @@
  */
 import { dumpedValue } from '../../rdb/stored-value.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
-import { refusesKey } from '../arguments/key-argument.js';
+import { keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
-import { refusesFailure } from '../errors.js';
+import { fail } from '../command-error.js';
+import { readWhole } from '../key-access.js';
 import { encodingOf } from '../keys/encoding.js';
 import { idleSeconds, referencesTo, shownOf } from '../keys/object.js';
-import { readable } from '../shown-sibling.js';
-import { getWhole } from '../whole-key.js';
+import { runDirectly } from '../program.js';
+import { simple } from '../reply.js';
 
 /** The bytes of a payload around the value: its type, its version and its checksum. */
 const PAYLOAD_FRAME_BYTES = 11;
@@ -118,20 +119,16 @@ export function reload({ server, args, slot }: Call) {
 
 /** `DEBUG OBJECT key` tells what `OBJECT` tells, and no address in memory. */
 export function object(call: Call) {
-  const { server, connection, args, slot } = call;
-  if (refusesKey(call, args[2])) return;
-  const address = connection.addressOf(args[2]);
-  getWhole(connection.session, address, (failure, found) => {
-    if (refusesFailure(server, slot, failure)) return;
-    const shown = shownOf(server, address, readable(server, found));
-    if (shown === undefined) return refuse(server, slot, 'ERR no such key');
+  const { server } = call;
+  const address = keyAt(call, 2);
+  runDirectly(call, function* (keys) {
+    const shown = shownOf(server, address, yield* readWhole(keys, address)) ?? fail('ERR no such key');
     const idleS = idleSeconds(server, shown);
     const lru = (Math.trunc(server.clock.nowMs() / MS_A_SECOND) - idleS) % LRU_CLOCK_TURN_S;
     const serialized = dumpedValue(shown, server.clock.nowMs()).length - PAYLOAD_FRAME_BYTES;
     const encoding = encodingOf(shown, server.config.foreign);
-    slot.out.simple(
+    return simple(
       `Value at:0x0 refcount:${referencesTo(shown)} encoding:${encoding} serializedlength:${serialized} lru:${lru} lru_seconds_idle:${idleS}`,
     );
-    slot.complete();
   });
 }

@@ -3,10 +3,11 @@ import type { Failure } from '../../../cluster/failure.js';
 import { DB_COUNT } from '../../../cluster/ring/address.js';
 import type { ArgumentRow } from '../../catalogue/described-command.js';
 import type { ClientConnection } from '../../net/connection.js';
-import { rangeFault } from '../arguments/database-argument.js';
+import { checkDatabase } from '../arguments/database-argument.js';
 import { INT32_MAX, INT32_MIN, keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
-import { refusesFailure, SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
+import { refusesFailure } from '../errors.js';
 
 /**
  * `SYNC` and `ASYNC` do the same: nobody sees the keys after the reply, and their space is given back in the
@@ -29,8 +30,8 @@ function swap(call: Call) {
   if (first === undefined) return refuse(server, slot, 'ERR invalid first DB index');
   const second = indexOf(args[2]);
   if (second === undefined) return refuse(server, slot, 'ERR invalid second DB index');
-  const fault = rangeFault(server, first) ?? rangeFault(server, second);
-  if (fault !== undefined) return refuse(server, slot, fault);
+  checkDatabase(server, first);
+  checkDatabase(server, second);
   if (first === second) {
     slot.out.ok();
     slot.complete();

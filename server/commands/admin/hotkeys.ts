@@ -4,7 +4,7 @@ import { HotKeys, type HotKeysChoice } from '../../observe/hot-keys.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse, runSubcommand } from '../command.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
 import { HELP_ROW } from '../subcommand-help.js';
 
 const METRICS: ReadonlyMap<string, 'us' | 'bytes'> = new Map([

@@ -3,7 +3,7 @@ import { keyFlags, keyPositions } from '../../catalogue/described-command.js';
 import { compileGlob } from '../../catalogue/glob.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { writeDocs, writeInfo, writeStatuses } from './command-replies.js';
 

@@ -1,10 +1,10 @@
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import type { Server } from '../../server.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
-import { type Call, type CommandRow, refuse, runSubcommand } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { integerOf, keyword } from '../arguments/words.js';
+import { type Call, type CommandRow, runSubcommand } from '../command.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { encodingOf } from '../keys/encoding.js';
-import { glance } from '../keys/object.js';
+import { describing } from '../keys/object.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { collectionUsage } from './collection-memory.js';
 import { keyUsage, valueUsage } from './redis-memory.js';
@@ -22,36 +22,26 @@ const NO_BYTES = /ratio$|percentage$|^fragmentation$/;
 const HIGH_SHARE = 0.9;
 const HIGH_RSS_RATIO = 3;
 
+const usageOfKey = describing(({ server, args }, shown) => {
+  const { value, isCollection, count } = shown;
+  const encoding = encodingOf(shown, server.config.foreign);
+  const bytes = isCollection ? collectionUsage(value, encoding, count) : valueUsage(value.length, encoding === 'int');
+  return keyUsage(args[2].length) + bytes;
+});
+
 function usage(call: Call) {
-  const { server, args, slot } = call;
-  const fault = samplesFault(args);
-  if (fault !== undefined) return refuse(server, slot, fault);
-  const keyBytes = args[2]?.length ?? 0;
-  glance(call, (shown) => {
-    if (shown === undefined) {
-      slot.out.nullBulk();
-    } else {
-      const { value, isCollection, count } = shown;
-      const encoding = encodingOf(shown, server.config.foreign);
-      const bytes = isCollection
-        ? collectionUsage(value, encoding, count)
-        : valueUsage(value.length, encoding === 'int');
-      slot.out.integer(keyUsage(keyBytes) + bytes);
-    }
-    slot.complete();
-  });
+  checkSamples(call.args);
+  usageOfKey(call);
 }
 
 /** The number makes no difference: `collections/sample.ts` says how many elements are looked at. */
-function samplesFault(args: readonly Buffer[]): string | undefined {
+function checkSamples(args: readonly Buffer[]): void {
   for (let at = 3; at < args.length; at += 2) {
     const count = args[at + 1];
-    if (keyword(args[at]) !== 'SAMPLES' || count === undefined) return SYNTAX_ERROR;
-    const samples = parseInt64(count);
-    if (samples === undefined) return NOT_AN_INTEGER;
-    if (samples < 0n) return SYNTAX_ERROR;
+    if (keyword(args[at]) !== 'SAMPLES' || count === undefined) fail(SYNTAX_ERROR);
+    const samples = integerOf(count);
+    if (samples < 0n) fail(SYNTAX_ERROR);
   }
-  return undefined;
 }
 
 /** The fields of Redis, in its order. */

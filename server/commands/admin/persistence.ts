@@ -2,7 +2,7 @@
 import type { Server } from '../../server.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
 
 const ALREADY_RUNNING = 'ERR Background save already in progress';
 

@@ -7,7 +7,8 @@ import { refusalText } from '../../follow/refused-keys.js';
 import type { Server } from '../../server.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
-import { answerOnceTold, NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from '../errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from '../command-error.js';
+import { answerOnceTold } from '../errors.js';
 
 const PORT_MAX = 65_535n;
 const HAS_KEYS =

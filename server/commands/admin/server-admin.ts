@@ -1,6 +1,6 @@
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
 import { isToldOfNodeBy } from '../scan-scope.js';
 
 function time({ server, slot }: Call) {

@@ -1,5 +1,6 @@
 /** Numbers with a fraction, as `strtod` in C reads them. */
 import { binaryText } from '../../../cluster/short-bytes.js';
+import { safeInteger } from '../../../cluster/version/counter-add.js';
 
 export const NOT_A_FLOAT = 'ERR value is not a valid float';
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
@@ -10,6 +11,8 @@ const BLANKS = /^[ \t-\r]+/;
 
 /** Undefined if Redis answers `NOT_A_FLOAT`: also where a number is too great or too small for 64 bits. */
 export function parseDouble(argument: Buffer): number | undefined {
+  const integer = safeInteger(argument);
+  if (integer !== undefined) return integer;
   const text = binaryText(argument);
   const value = numberIn(text);
   if (value === undefined) return undefined;
@@ -19,6 +22,8 @@ export function parseDouble(argument: Buffer): number | undefined {
 
 /** As `parseDouble`, but as lax as Redis is with the bounds of a range: blanks, no text at all, and numbers out of range. */
 export function parseBound(argument: Buffer): number | undefined {
+  const integer = safeInteger(argument);
+  if (integer !== undefined) return integer;
   const whole = binaryText(argument);
   if (DECIMAL.test(whole)) return Number(whole);
   // In C a text ends with a NUL byte.

@@ -1,5 +1,6 @@
 /** The arguments of `SRANDMEMBER`, `HRANDFIELD` and `ZRANDMEMBER`. */
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { keyword, parseInt64 } from './words.js';
 
 /** Where an element may come several times, a small collection could fill any memory. Redis has no such limit. */

@@ -1,6 +1,7 @@
 /** Expiry times: as commands give them, and as the store keeps them (absolute ms, 0 for never). */
-import { NOT_AN_INTEGER } from '../errors.js';
-import { parseInt64 } from './words.js';
+
+import { fail } from '../command-error.js';
+import { integerOf } from './words.js';
 
 export type ExpiryUnit = 'seconds' | 'milliseconds';
 const INT64_MAX = 2n ** 63n - 1n;
@@ -32,16 +33,11 @@ export interface GivenExpiry {
   readonly isAbsolute: boolean;
 }
 
-/** The absolute time in ms of an expiry that must be positive, or the error of that command. */
-export function positiveExpiryMs(
-  { argument, unit, isAbsolute }: GivenExpiry,
-  command: string,
-  nowMs: number,
-): number | string {
-  const value = parseInt64(argument);
-  if (value === undefined) return NOT_AN_INTEGER;
+/** The absolute time in ms of an expiry that must be positive. */
+export function positiveExpiryMs({ argument, unit, isAbsolute }: GivenExpiry, command: string, nowMs: number): number {
+  const value = integerOf(argument);
   const expiryMs = value <= 0n ? undefined : absoluteExpiryMs(value, unit, isAbsolute, nowMs);
-  return expiryMs ?? `ERR invalid expire time in '${command}' command`;
+  return expiryMs ?? fail(`ERR invalid expire time in '${command}' command`);
 }
 
 /** Options that are followed by an expiry. */

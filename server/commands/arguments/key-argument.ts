@@ -1,58 +1,52 @@
-import { type Call, refuse } from '../command.js';
+/** The size limits of keys and values. All functions throw a `CommandError` if a limit is exceeded. */
+
+import type { Address } from '../../../cluster/ring/address.js';
+import type { Call } from '../command.js';
+import { fail } from '../command-error.js';
 
 const TOO_LONG_FOR_REDIS = 'ERR string exceeds maximum allowed size (proto-max-bulk-len)';
 
-/** Answers with an error, and returns true, if a key is too long for this node. */
-export function refusesKey(call: Call, argument: Buffer): boolean {
-  return refusesKeyOf(call, argument.length);
+/** HOT PATH. The address of the key in the argument at `at`. */
+export function keyAt(call: Call, at: number): Address {
+  checkKey(call, call.args[at]);
+  return call.connection.addressOf(call.args[at]);
 }
 
-/** As `refusesKey`, for the keys at `first`, `first + step`, … */
-export function refusesKeys(call: Call, first: number, step = 1): boolean {
-  return refusesKeyOf(call, longestOf(call.args, first, step));
+/** The addresses of the keys from `first` to before `end`. */
+export function keysAt(call: Call, first: number, end?: number): Address[] {
+  checkKeys(call, first);
+  return call.args.slice(first, end).map((key) => call.connection.addressOf(key));
 }
 
-function refusesKeyOf({ server, slot }: Call, length: number): boolean {
+export function checkKey({ server }: Call, { length }: Buffer): void {
   const max = server.config.keyMaxLen;
-  if (length <= max) return false;
-  refuse(server, slot, `ERR key is ${length} bytes long; at most ${max} are allowed (key-max-len)`);
-  return true;
+  if (length > max) fail(`ERR key is ${length} bytes long; at most ${max} are allowed (key-max-len)`);
 }
 
-/** Answers with an error, and returns true, if a value is too long for this node. */
-export function refusesValue(call: Call, argument: Buffer): boolean {
-  return refusesValueOf(call, argument.length);
+/** Checks the keys at `first`, `first + step`, … */
+export function checkKeys(call: Call, first: number, step = 1): void {
+  if (first < call.args.length) checkKey(call, longestOf(call.args, first, step));
 }
 
-/** As `refusesValue`, for the values at `first`, `first + step`, … */
-export function refusesValues(call: Call, first: number, step: number): boolean {
-  return refusesValueOf(call, longestOf(call.args, first, step));
-}
-
-function refusesValueOf({ server, slot }: Call, length: number): boolean {
+export function checkValue({ server }: Call, { length }: Buffer): void {
   const max = server.config.valueMaxLen;
-  if (length <= max) return false;
-  refuse(server, slot, `ERR value is ${length} bytes long; at most ${max} are allowed (value-max-len)`);
-  return true;
+  if (length > max) fail(`ERR value is ${length} bytes long; at most ${max} are allowed (value-max-len)`);
 }
 
-function longestOf(args: readonly Buffer[], first: number, step: number): number {
-  let longest = 0;
-  for (let at = first; at < args.length; at += step) longest = Math.max(longest, args[at].length);
+/** Checks the values at `first`, `first + step`, … */
+export function checkValues(call: Call, first: number, step: number): void {
+  if (first < call.args.length) checkValue(call, longestOf(call.args, first, step));
+}
+
+function longestOf(args: readonly Buffer[], first: number, step: number): Buffer {
+  let longest = args[first];
+  for (let at = first + step; at < args.length; at += step) if (args[at].length > longest.length) longest = args[at];
   return longest;
 }
 
-/** Answers with an error, and returns true, if a change would make the value too long. */
-export function refusesLength(call: Call, length: number): boolean {
-  const error = lengthError(call, length);
-  if (error !== undefined) refuse(call.server, call.slot, error);
-  return error !== undefined;
-}
-
-/** The error for a change that would make a value so long. */
-export function lengthError({ server }: Call, length: number): string | undefined {
-  const { valueMaxLen, protoMaxBulkLen } = server.config;
-  if (length > protoMaxBulkLen) return TOO_LONG_FOR_REDIS;
-  if (length <= valueMaxLen) return undefined;
-  return `ERR value would be ${length} bytes long; at most ${valueMaxLen} are allowed (value-max-len)`;
+/** Checks the length that an update would give a string. */
+export function checkLength({ server }: Call, length: number): void {
+  const { valueMaxLen: max, protoMaxBulkLen } = server.config;
+  if (length > protoMaxBulkLen) fail(TOO_LONG_FOR_REDIS);
+  if (length > max) fail(`ERR value would be ${length} bytes long; at most ${max} are allowed (value-max-len)`);
 }

@@ -1,6 +1,6 @@
 /** The cursor and the options of `SCAN`, `HSCAN`, `SSCAN` and `ZSCAN`. */
 import { compileKeyGlob } from '../../catalogue/glob.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { keyword, parseInt64 } from './words.js';
 
 export const INVALID_CURSOR = 'ERR invalid cursor';

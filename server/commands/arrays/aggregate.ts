@@ -7,7 +7,7 @@ import { pointedText } from '../../rdb/array-value.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { wrongArity } from '../errors.js';
+import { wrongArity } from '../command-error.js';
 import { type IndexRange, rangeIn } from './indexes.js';
 import { fromDouble, isBelow, type LongDouble, longDoubleText, parseLongDouble, plus, toInt64 } from './long-double.js';
 import { onArray } from './on-array.js';

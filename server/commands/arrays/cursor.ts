@@ -6,7 +6,7 @@ import { ARRAY, type SparseArray } from '../../collections/sparse-array.js';
 import { eachOf } from '../../collections/work.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR, wrongArity } from '../errors.js';
+import { SYNTAX_ERROR, wrongArity } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { writeRange } from './elements.js';
 import { INVALID_INDEX, type IndexRange, writeIndex } from './indexes.js';

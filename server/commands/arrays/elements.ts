@@ -8,7 +8,7 @@ import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR, wrongArity } from '../errors.js';
+import { SYNTAX_ERROR, wrongArity } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import {
   INVALID_INDEX,

@@ -7,7 +7,7 @@ import { indexOfName, parseIndex } from '../../collections/array-names.js';
 import { eachOf } from '../../collections/work.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
 import { INVALID_INDEX, limitOf, writeIndex, writePair } from './indexes.js';
 import { onArray } from './on-array.js';
 import { Automaton, statesOf } from './regex-automaton.js';

@@ -3,7 +3,7 @@ import type { Element } from '../../../cluster/version/collection.js';
 import { indexOfName, parseIndex } from '../../collections/array-names.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { parseInt64 } from '../arguments/words.js';
-import { NOT_AN_INTEGER } from '../errors.js';
+import { NOT_AN_INTEGER } from '../command-error.js';
 
 export const INVALID_INDEX = 'ERR invalid array index';
 const INT64_MAX = 2n ** 63n - 1n;

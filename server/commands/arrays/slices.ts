@@ -8,7 +8,7 @@ import { eachOf } from '../../collections/work.js';
 import { allocated, OBJECT_BYTES } from '../admin/redis-memory.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
 import { keptDouble } from './aggregate.js';
 import { writeIndex } from './indexes.js';
 import { onArray } from './on-array.js';

@@ -1,94 +1,78 @@
 /** Single bits of strings: GETBIT, SETBIT, BITCOUNT, BITPOS. */
 
 import { setBitChange } from '../../../cluster/updates/string-operations.js';
-import { refusesKey, refusesLength } from '../arguments/key-argument.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
-import { type CommandRow, type Handler, refuse } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import { changeStringToInteger } from '../strings/change-string.js';
+import { checkKey, checkLength } from '../arguments/key-argument.js';
+import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
+import type { CommandRow, Handler } from '../command.js';
+import { fail, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
+import { integerAnswer, readString, updateKey } from '../single-key.js';
 import { type IndexRange, indexRange, isReversed } from '../strings/index-range.js';
-import { readString } from '../strings/read-string.js';
 import { parseBitOffset } from './bit-offset.js';
 import { bitAt, countBits, findBit } from './bits.js';
 
 const getBit: Handler = (call) => {
-  const { server, slot, args } = call;
+  const { server, args } = call;
   const offset = parseBitOffset(server, args[2]);
-  if (typeof offset === 'string') return refuse(server, slot, offset);
-  readString(call, (value) => {
-    slot.out.integer(value === undefined ? 0 : bitAt(value, offset));
-    return undefined;
-  });
+  readString(call, (value) => (value === undefined ? 0 : bitAt(value, offset)));
 };
 
 const setBit: Handler = (call) => {
-  const { server, slot, args } = call;
+  const { server, args } = call;
   const offset = parseBitOffset(server, args[2]);
-  if (typeof offset === 'string') return refuse(server, slot, offset);
   const bit = parseInt64(args[3]);
-  if (bit !== 0n && bit !== 1n) return refuse(server, slot, 'ERR bit is not an integer or out of range');
-  if (refusesKey(call, args[1]) || refusesLength(call, Math.floor(offset / 8) + 1)) return;
-  changeStringToInteger(call, setBitChange(offset, bit === 1n ? 1 : 0));
+  if (bit !== 0n && bit !== 1n) fail('ERR bit is not an integer or out of range');
+  checkKey(call, args[1]);
+  checkLength(call, Math.floor(offset / 8) + 1);
+  updateKey(call, setBitChange(offset, bit === 1n ? 1 : 0), integerAnswer);
 };
 
 const bitCount: Handler = (call) => {
-  const { slot, args } = call;
+  const { args } = call;
   readString(call, (value) => {
     // Redis checks the arguments only if there is something to count.
-    if (value === undefined) {
-      slot.out.integer(0);
-      return undefined;
-    }
+    if (value === undefined) return 0;
     const range = args.length === 2 ? wholeOf(value) : countedRange(args, value.length);
-    if (typeof range === 'string') return range;
-    slot.out.integer(range === undefined ? 0 : countBits(value, range));
-    return undefined;
+    return range === undefined ? 0 : countBits(value, range);
   });
 };
 
-/** The bits that `BITCOUNT key start end [unit]` counts in a value of this length (undefined: none), or the error. */
-function countedRange(args: readonly Buffer[], byteLength: number): IndexRange | undefined | string {
-  if (args.length !== 4 && args.length !== 5) return SYNTAX_ERROR;
+/** The bits that `BITCOUNT key start end [unit]` counts in a value of this length (undefined: none). */
+function countedRange(args: readonly Buffer[], byteLength: number): IndexRange | undefined {
+  if (args.length !== 4 && args.length !== 5) fail(SYNTAX_ERROR);
   const [start, end] = [parseInt64(args[2]), parseInt64(args[3])];
-  if (start === undefined || end === undefined) return NOT_AN_INTEGER;
+  if (start === undefined || end === undefined) fail(NOT_AN_INTEGER);
   if (isReversed(start, end)) return undefined;
   const unitBits = args.length === 5 ? unitOf(args[4]) : 8;
-  return unitBits === undefined ? SYNTAX_ERROR : bitRange(start, end, byteLength, unitBits);
+  return unitBits === undefined ? fail(SYNTAX_ERROR) : bitRange(start, end, byteLength, unitBits);
 }
 
 const bitPos: Handler = (call) => {
-  const { server, slot, args } = call;
-  const wanted = parseInt64(args[2]);
-  if (wanted === undefined) return refuse(server, slot, NOT_AN_INTEGER);
-  if (wanted !== 0n && wanted !== 1n) return refuse(server, slot, 'ERR The bit argument must be 1 or 0.');
+  const { args } = call;
+  const wanted = integerOf(args[2]);
+  if (wanted !== 0n && wanted !== 1n) fail('ERR The bit argument must be 1 or 0.');
   const bit = wanted === 1n ? 1 : 0;
   readString(call, (value) => {
     // A missing key counts as endless zeros. As in Redis, further arguments are not checked.
-    if (value === undefined) {
-      slot.out.integer(bit === 1 ? -1 : 0);
-      return undefined;
-    }
+    if (value === undefined) return bit === 1 ? -1 : 0;
     const range = args.length === 3 ? wholeOf(value) : searchedRange(args, value.length);
-    if (typeof range === 'string') return range;
     const found = range === undefined ? -1 : findBit(value, bit, range);
     // If the range has no end, zeros follow the last byte.
     const isBehind = found < 0 && bit === 0 && args.length < 5 && range !== undefined;
-    slot.out.integer(isBehind ? value.length * 8 : found);
-    return undefined;
+    return isBehind ? value.length * 8 : found;
   });
 };
 
 /**
- * The bits that `BITPOS key bit start [end [unit]]` searches in a value of this length (undefined: none), or the error.
+ * The bits that `BITPOS key bit start [end [unit]]` searches in a value of this length (undefined: none).
  */
-function searchedRange(args: readonly Buffer[], byteLength: number): IndexRange | undefined | string {
+function searchedRange(args: readonly Buffer[], byteLength: number): IndexRange | undefined {
   const start = parseInt64(args[3]);
-  if (args.length > 6) return SYNTAX_ERROR;
-  if (start === undefined) return NOT_AN_INTEGER;
+  if (args.length > 6) fail(SYNTAX_ERROR);
+  if (start === undefined) fail(NOT_AN_INTEGER);
   const unitBits = args.length === 6 ? unitOf(args[5]) : 8;
-  if (unitBits === undefined) return SYNTAX_ERROR;
+  if (unitBits === undefined) fail(SYNTAX_ERROR);
   const end = args.length > 4 ? parseInt64(args[4]) : -1n;
-  return end === undefined ? NOT_AN_INTEGER : bitRange(start, end, byteLength, unitBits);
+  return end === undefined ? fail(NOT_AN_INTEGER) : bitRange(start, end, byteLength, unitBits);
 }
 
 /** The number of bits in a `BYTE` or a `BIT`. */

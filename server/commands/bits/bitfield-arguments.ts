@@ -1,7 +1,7 @@
 import type { BitfieldStep } from '../../../cluster/updates/bitfield.js';
 import type { Server } from '../../server.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { fail, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { parseBitOffset } from './bit-offset.js';
 
 const BAD_TYPE = 'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';
@@ -26,10 +26,10 @@ const OVERFLOWS: ReadonlyMap<string, BitfieldStep['overflow']> = new Map([
 /** Number of arguments after each word. */
 const ARGUMENT_COUNTS = { get: 2, set: 3, incrby: 3 } as const;
 
-/** The steps of `BITFIELD key …`, or the error of the first wrong argument, as in Redis. */
-export function parseBitfieldArguments(server: Server, args: readonly Buffer[]): BitfieldStep[] | string {
+/** The steps of `BITFIELD key …`. As in Redis, the first wrong argument decides the error. */
+export function parseBitfieldArguments(server: Server, args: readonly Buffer[]): BitfieldStep[] {
   // All of them are one change of one key, and so one turn of the event loop.
-  if (args.length > ARGUMENTS_MAX) return `ERR BITFIELD takes at most ${ARGUMENTS_MAX - 1} arguments`;
+  if (args.length > ARGUMENTS_MAX) fail(`ERR BITFIELD takes at most ${ARGUMENTS_MAX - 1} arguments`);
   const steps: BitfieldStep[] = [];
   let overflow: BitfieldStep['overflow'] = 'wrap';
   let at = FIRST_STEP;
@@ -38,19 +38,18 @@ export function parseBitfieldArguments(server: Server, args: readonly Buffer[]):
     const left = args.length - at - 1;
     if (word === 'OVERFLOW' && left >= 1) {
       const said = OVERFLOWS.get(keyword(args[at + 1]));
-      if (said === undefined) return BAD_OVERFLOW;
+      if (said === undefined) fail(BAD_OVERFLOW);
       overflow = said;
       at += 2;
       continue;
     }
     const kind = KINDS.get(word);
-    if (kind === undefined || left < ARGUMENT_COUNTS[kind]) return SYNTAX_ERROR;
+    if (kind === undefined || left < ARGUMENT_COUNTS[kind]) fail(SYNTAX_ERROR);
     const type = parseType(args[at + 1]);
-    if (type === undefined) return BAD_TYPE;
+    if (type === undefined) fail(BAD_TYPE);
     const offset = parseBitOffset(server, args[at + 2], type.bits);
-    if (typeof offset === 'string') return offset;
     const value = kind === 'get' ? 0n : parseInt64(args[at + 3]);
-    if (value === undefined) return NOT_AN_INTEGER;
+    if (value === undefined) fail(NOT_AN_INTEGER);
     steps.push({ kind, ...type, offset, value, overflow });
     at += 1 + ARGUMENT_COUNTS[kind];
   }

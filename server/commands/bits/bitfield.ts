@@ -7,49 +7,32 @@ import {
   bytesNeeded,
   decodeBitfieldAnswer,
 } from '../../../cluster/updates/bitfield.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
-import { refusesKey, refusesLength } from '../arguments/key-argument.js';
-import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
-import { changeString } from '../strings/change-string.js';
-import { readString } from '../strings/read-string.js';
+import { checkKey, checkLength } from '../arguments/key-argument.js';
+import type { Call, CommandRow, Handler } from '../command.js';
+import { fail } from '../command-error.js';
+import { readString, updateKey } from '../single-key.js';
 import { onlyReads, parseBitfieldArguments } from './bitfield-arguments.js';
 
 const NOTHING = Buffer.alloc(0);
 
 const bitField: Handler = (call) => {
-  const { server, slot, args } = call;
+  const { server, args } = call;
   const steps = parseBitfieldArguments(server, args);
-  if (typeof steps === 'string') return refuse(server, slot, steps);
   if (steps.every(({ kind }) => kind === 'get')) return readFields(call, steps);
-  if (refusesKey(call, args[1]) || refusesLength(call, bytesNeeded(steps))) return;
-  changeString(call, bitfieldChange(steps), (answer = NOTHING) => writeResults(slot.out, answer));
+  checkKey(call, args[1]);
+  checkLength(call, bytesNeeded(steps));
+  updateKey(call, bitfieldChange(steps), (_applied, answer = NOTHING) => decodeBitfieldAnswer(answer));
 };
 
 const bitFieldRo: Handler = (call) => {
-  const { server, slot, args } = call;
+  const { server, args } = call;
   const steps = parseBitfieldArguments(server, args);
-  if (typeof steps === 'string') return refuse(server, slot, steps);
-  if (steps.some(({ kind }) => kind !== 'get')) {
-    return refuse(server, slot, 'ERR BITFIELD_RO only supports the GET subcommand');
-  }
+  if (steps.some(({ kind }) => kind !== 'get')) fail('ERR BITFIELD_RO only supports the GET subcommand');
   readFields(call, steps);
 };
 
 function readFields(call: Call, steps: readonly BitfieldStep[]): void {
-  const { slot } = call;
-  readString(call, (value) => {
-    writeResults(slot.out, applyBitfield(value, steps).answer);
-    return undefined;
-  });
-}
-
-function writeResults(out: ReplyBuffer, answer: Buffer): void {
-  const results = decodeBitfieldAnswer(answer);
-  out.array(results.length);
-  for (const result of results) {
-    if (result === undefined) out.nullBulk();
-    else out.integer(result);
-  }
+  readString(call, (value) => decodeBitfieldAnswer(applyBitfield(value, steps).answer));
 }
 
 /** BITFIELD, BITFIELD_RO. */

@@ -3,7 +3,7 @@ import { flagsOf } from '../../net/client-line.js';
 import type { ClientConnection } from '../../net/connection.js';
 import type { Server } from '../../server.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
 
 type Filter = (client: ClientConnection) => boolean;
 

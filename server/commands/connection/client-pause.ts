@@ -2,7 +2,7 @@
 
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
-import { NOT_AN_INTEGER } from '../errors.js';
+import { NOT_AN_INTEGER } from '../command-error.js';
 import { subcommandFault } from '../subcommand-help.js';
 
 const MODE_REFUSED = 'ERR CLIENT PAUSE mode must be WRITE or ALL';

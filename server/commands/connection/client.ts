@@ -3,7 +3,7 @@ import type { ClientConnection } from '../../net/connection.js';
 import { isPrintableWord, nameRefusal } from '../arguments/printable-word.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from '../command.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { filteredClients } from './client-filters.js';
 import { pauseSubcommands } from './client-pause.js';

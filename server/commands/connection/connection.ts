@@ -11,7 +11,7 @@ import { afterAuth, allFrom } from '../arguments/secret-arguments.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { behindOthers } from '../behind-others.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
-import { wrongArity } from '../errors.js';
+import { wrongArity } from '../command-error.js';
 
 const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
 const HELLO_ARGUMENTS_MAX = 64;
@@ -155,7 +155,6 @@ function reset({ server, connection, slot }: Call) {
 
 function select({ server, connection, args, slot }: Call) {
   const db = databaseOf(server, args[1]);
-  if (typeof db === 'string') return refuse(server, slot, db);
   connection.selected = db;
   slot.out.ok();
   slot.complete();

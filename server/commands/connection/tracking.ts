@@ -3,7 +3,7 @@ import type { ClientConnection } from '../../net/connection.js';
 import type { TrackingChoice } from '../../tracking/tracker.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 
 const ONE_REDIRECT = 'ERR A client can only redirect to a single other client';
 const NO_HEIR = 'ERR The client ID you want redirect to does not exist';

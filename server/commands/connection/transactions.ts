@@ -13,13 +13,16 @@ import { ReplySlot } from '../../net/reply-line.js';
 import { type Outgoing, QueuedRequests, type WatchedKey, WatchedKeys } from '../../net/transaction.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { Server } from '../../server.js';
-import { refusesKeys } from '../arguments/key-argument.js';
+import { checkKeys } from '../arguments/key-argument.js';
 import { type CommandRow, type Handler, refuse } from '../command.js';
-import { refusesFailure } from '../errors.js';
+import { CommandError } from '../command-error.js';
+import { errorOf } from '../errors.js';
 import { Gather } from '../gather.js';
-import { hasNewElements, isThere, markKey, NOTHING, stateOf } from '../key-state.js';
+import { readRow } from '../key-access.js';
+import { hasNewElements, isThere, type KeyMark, markKey, NOTHING, stateOf } from '../key-state.js';
+import { type Program, runProgram, type Steps } from '../program.js';
 import { sendAll } from '../pubsub/publishing.js';
-import { headStep, runSteps, type Steps } from '../steps.js';
+import { OK } from '../reply.js';
 import { hasUnnamedKeys, keysOf, rowOf } from './transaction-keys.js';
 
 const WITHOUT_MULTI = 'ERR EXEC without MULTI';
@@ -64,7 +67,7 @@ const exec: Handler = ({ server, connection, args, slot }) => {
   const begin = (): void => {
     runTransaction(server, connection, answers, { requests, watched: keys, isAlone: !isShort }, (outcome) => {
       show();
-      if (typeof outcome === 'object' && refusesFailure(server, slot, outcome)) return;
+      if (outcome instanceof CommandError) return refuse(server, slot, outcome.text);
       if (outcome === 'changed') slot.out.nullArray();
       else {
         slot.out.array(requests.length);
@@ -105,7 +108,7 @@ interface Queued {
   readonly isAlone: boolean;
 }
 
-type Outcome = 'done' | 'changed' | Failure;
+type Outcome = 'done' | 'changed' | CommandError;
 
 /** Runs the commands, unless a watched key has changed. */
 function runTransaction(
@@ -119,7 +122,7 @@ function runTransaction(
   const outbox: Outgoing[] = [];
   const finish = (failure?: Failure): void => {
     if (failure === undefined && outcome === 'done') sendAll(server, outbox);
-    done(failure ?? outcome);
+    done(failure ? errorOf(failure) : outcome);
   };
   const { selected } = connection;
   const run = (keys: Keys, end: () => void): void => {
@@ -152,7 +155,7 @@ function runTransaction(
       });
     };
     if (watched.length === 0) begin('done');
-    else runSteps(firstChange(server, keys, watched), begin);
+    else runProgram<Outcome>(keys, () => firstChange(server, keys, watched), begin);
   };
   const wanted = keysOf(server, connection, requests, watched);
   if (!hasUnnamedKeys(server, requests)) connection.own.transact(wanted, run, finish);
@@ -202,7 +205,7 @@ function runAll(
 const watch: Handler = (call) => {
   const { server, connection, slot, args } = call;
   if (connection.transaction !== undefined) return refuse(server, slot, 'ERR WATCH inside MULTI is not allowed');
-  if (refusesKeys(call, 1)) return;
+  checkKeys(call, 1);
   const { db, selected: number, session, watched } = connection;
   if (!watched.expect(args.slice(1))) {
     return refuse(
@@ -213,11 +216,15 @@ const watch: Handler = (call) => {
   }
   const gather = new Gather<WatchedKey>(call, args.length - 1, (keys) => {
     for (const key of keys) if (key !== undefined) watched.keys.push(key);
-    slot.out.ok();
+    return OK;
   });
   gather.ask((index) => {
     const address = session.addressOf(db, args[index + 1]);
-    markKey(server, session, address, (failure, mark) => gather.arrived(index, failure, { number, address, ...mark }));
+    const program: Program<KeyMark> = (keys) => markKey(server, keys, address);
+    runProgram(session, program, (mark) => {
+      if (mark instanceof CommandError) gather.arrived(index, mark.failure, undefined);
+      else gather.arrived(index, undefined, { number, address, ...mark });
+    });
   });
 };
 
@@ -227,12 +234,11 @@ const unwatch: Handler = ({ connection, slot }) => {
   slot.complete();
 };
 
-/** Whether a watched key has changed, or a failure if that can't be determined. */
+/** Whether a watched key has changed. */
 function* firstChange(server: Server, keys: Keys, watched: readonly WatchedKey[]): Steps<Outcome> {
   for (const { number, address, state, moment } of watched) {
     const dbNow = keys.storedDatabase(number);
-    const { failure, object } = yield* headStep(keys, address.in(dbNow));
-    if (failure !== undefined) return failure;
+    const object = yield* readRow(keys, address.in(dbNow));
     const now = stateOf(server, address, object);
     // A key that was missing and still is has not changed, even if a swap or a forgotten deletion gives it another
     // state.

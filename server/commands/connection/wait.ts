@@ -2,7 +2,8 @@
 import type { Block } from '../../net/client-state.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
-import { NOT_AN_INTEGER, refusesFailure, UNBLOCKED } from '../errors.js';
+import { NOT_AN_INTEGER, UNBLOCKED } from '../command-error.js';
+import { refusesFailure } from '../errors.js';
 
 const wait: Handler = (call) => {
   const { server, slot, args } = call;

@@ -1,9 +1,10 @@
 /** `DYNAMO EMPTY` and `DYNAMO FILL`: many strings at once for a database that was empty, as `cartwheel import` writes them. */
 import type { Gap } from '../../../cluster/services/fill-gaps.js';
-import { refusesKeys, refusesValues } from '../arguments/key-argument.js';
+import { checkKeys, checkValues } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Handler, refuse } from '../command.js';
-import { NOT_AN_INTEGER, refusesFailure, wrongArity } from '../errors.js';
+import { NOT_AN_INTEGER, wrongArity } from '../command-error.js';
+import { refusesFailure } from '../errors.js';
 
 const FIRST_KEY = 3;
 /** A key, its value, and when it expires. */
@@ -32,7 +33,8 @@ export const fill: Handler = (call) => {
     refuse(server, slot, wrongArity('dynamo|fill'));
     return;
   }
-  if (refusesKeys(call, FIRST_KEY, STEP) || refusesValues(call, FIRST_KEY + 1, STEP)) return;
+  checkKeys(call, FIRST_KEY, STEP);
+  checkValues(call, FIRST_KEY + 1, STEP);
   const counter = Number(parseInt64(args[2]));
   if (!(counter > 0 && counter <= server.node.hybridClock.last)) {
     refuse(server, slot, 'ERR this is no token of this node');

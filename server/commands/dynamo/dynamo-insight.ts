@@ -6,7 +6,7 @@ import type { KeyQuestion } from '../../insight/key-question.js';
 import { COUNT_DEFAULT, COUNT_MAX } from '../../insight/limits.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { answerWithReport } from './report-reply.js';
 
 function history(call: Call): void {

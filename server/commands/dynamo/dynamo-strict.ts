@@ -6,10 +6,11 @@ import { foldSiblings } from '../../../cluster/version/folded.js';
 import { COLLECTION, LARGE } from '../../../cluster/version/kinds.js';
 import { isLive } from '../../../cluster/version/object.js';
 import type { Server } from '../../server.js';
-import { refusesKey } from '../arguments/key-argument.js';
+import { keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
-import { refusesFailure, SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
+import { refusesFailure } from '../errors.js';
 
 /** Also fields of `INFO`. The places are those that this node leads. */
 export function strictFields({ node }: Server): (readonly [name: string, value: string | number])[] {
@@ -54,8 +55,7 @@ export function strict({ server, slot, args }: Call): void {
 /** The number is the counter of the key's last write. Each lead gives counters above all that majorities have seen. */
 export function fence(call: Call): void {
   const { server, slot, connection, args } = call;
-  if (refusesKey(call, args[2])) return;
-  const address = connection.addressOf(args[2]);
+  const address = keyAt(call, 2);
   if (!server.node.strict.covers(address)) {
     refuse(server, slot, 'ERR the key is not in a strict keyspace');
     return;

@@ -7,11 +7,11 @@ import { type Partition, partitionOf, slotOf } from '../../../cluster/ring/slots
 import { COUNTERS_PER_MS } from '../../../cluster/version/hybrid-clock.js';
 import type { Server } from '../../server.js';
 import { followSubcommand } from '../admin/replicaof.js';
-import { refusesKey } from '../arguments/key-argument.js';
+import { checkKey } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
 import { answerChange, elasticOf, STANDS_ALONE } from '../cluster/elastic.js';
 import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from '../command.js';
-import { wrongArity } from '../errors.js';
+import { wrongArity } from '../command-error.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { empty, fill } from './dynamo-fill.js';
 import { writeHints } from './dynamo-hints.js';
@@ -36,7 +36,7 @@ function membersOf({ node }: Server): Map<NodeId, Member> {
 
 const owners: Handler = (call) => {
   const { server, slot, args } = call;
-  if (refusesKey(call, args[2])) return;
+  checkKey(call, args[2]);
   const { node } = server;
   const place = placeOf(server, args[2]);
   const members = membersOf(server);
@@ -54,7 +54,7 @@ const owners: Handler = (call) => {
 
 function versions(call: Call): void {
   const { server, slot, connection, args } = call;
-  if (refusesKey(call, args[2])) return;
+  checkKey(call, args[2]);
   const { node } = server;
   const members = membersOf(server);
   void node.inspectReplicas(connection.addressOf(args[2])).then((copies) => {

@@ -4,7 +4,7 @@ import { fixedText, withoutZeros } from '../../resp/number-text.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { type Adding, addingRow } from '../sorted-sets/adding.js';
 import { onMembers } from '../sorted-sets/on-members.js';

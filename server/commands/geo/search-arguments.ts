@@ -2,7 +2,7 @@
 import type { SortedSet } from '../../collections/sorted-set.js';
 import { parseDouble } from '../arguments/double.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import type { Position } from './geohash.js';
 import { readPosition, readUnit } from './place-arguments.js';
 import { positionIn } from './places.js';

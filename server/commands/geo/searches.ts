@@ -1,14 +1,14 @@
 /** Commands that find places around another. */
-import type { Keys } from '../../../cluster/executor/keys.js';
-import type { Failure } from '../../../cluster/failure.js';
 import type { KeySpec } from '../../catalogue/described-command.js';
 import { SORTED_SET } from '../../collections/sorted-set.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
-import { refusesKeys } from '../arguments/key-argument.js';
+import { checkKeys } from '../arguments/key-argument.js';
 import type { CommandRow, Handler } from '../command.js';
-import { onKey, openStep, readable } from '../on-key.js';
-import { storeStep } from '../sorted-sets/storing.js';
-import { inOneStep, type Steps } from '../steps.js';
+import { fail } from '../command-error.js';
+import { readCollection } from '../key-access.js';
+import { onKey } from '../on-key.js';
+import { runAtomically } from '../program.js';
+import { AS_SCORED, replaceKey } from '../replace-key.js';
 import { writeDistance, writePosition } from './places.js';
 import { type FoundPlace, placesAround } from './search.js';
 import { FIRST_OPTION, readSearch, type SearchForm, type SearchWish, storePositionIn } from './search-arguments.js';
@@ -50,27 +50,19 @@ function storing(
   read: (args: readonly Buffer[]) => readonly [target: Buffer, args: readonly Buffer[]],
 ): Handler {
   return (call) => {
-    const { server, slot, connection } = call;
-    if (refusesKeys(call, 1)) return;
+    const { server, connection } = call;
+    checkKeys(call, 1);
     const [to, args] = read(call.args);
     const [target, source] = [connection.addressOf(to), connection.addressOf(args[1] as Buffer)];
-    function* steps(within: Keys): Steps<number | string | Failure> {
-      const members = yield* openStep(server, within, source, readable(SORTED_SET));
-      if ('error' in members) return members.error;
-      if ('code' in members) return members;
+    runAtomically(call, [target, source], function* (tx) {
+      const members = yield* readCollection(server, tx, source, [SORTED_SET]);
       const wish = readSearch(args, members, form);
-      if (typeof wish === 'string') return wish;
+      if (typeof wish === 'string') fail(wish);
       const found = wish === undefined ? [] : placesAround(members, wish);
       const scored = found.map(({ name, score, distance }) =>
         wish?.storesDistances ? { name, score: distance / wish.unit } : { name, score },
       );
-      return yield* storeStep(within, target, scored);
-    }
-    const wanted = [target, source].map((address) => ({ address, reads: true }));
-    inOneStep(call, wanted, steps, (result) => {
-      if (typeof result === 'string') return result;
-      slot.out.integer(result);
-      return undefined;
+      return yield* replaceKey(tx, target, AS_SCORED, scored);
     });
   };
 }

@@ -3,7 +3,7 @@ import type { KeyCall } from '../../collections/key-type.js';
 import { HASH, type Keyed } from '../../collections/keyed.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { NOT_AN_INTEGER } from '../errors.js';
+import { NOT_AN_INTEGER } from '../command-error.js';
 import { onKey } from '../on-key.js';
 
 const NO_FIELD = -2;

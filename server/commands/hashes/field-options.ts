@@ -4,7 +4,7 @@ import { replyFault } from '../../collections/reply-fault.js';
 import { eachOf } from '../../collections/work.js';
 import { INT32_MAX, keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR, wrongArity } from '../errors.js';
+import { SYNTAX_ERROR, wrongArity } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { FIELD_EXPIRY_OPTIONS, fieldsAt, readTime } from './field-expiry.js';
 import { writeValue } from './write-fields.js';

@@ -1,5 +1,5 @@
 /** `HINCRBY` and `HINCRBYFLOAT`. The field keeps its expiry. */
-import { binaryText } from '../../../cluster/short-bytes.js';
+import { binaryText, bytesOfText } from '../../../cluster/short-bytes.js';
 import {
   type Decimal,
   decimalText,
@@ -10,7 +10,7 @@ import {
 } from '../../../cluster/version/decimal.js';
 import { HASH } from '../../collections/keyed.js';
 import type { CommandRow } from '../command.js';
-import { NOT_AN_INTEGER } from '../errors.js';
+import { NOT_AN_INTEGER } from '../command-error.js';
 import { onKey } from '../on-key.js';
 
 const ZERO: Decimal = { units: 0n, scale: 0 };
@@ -41,7 +41,7 @@ export const hashNumberCommands: readonly CommandRow[] = [
       if (before === undefined) return 'ERR hash value is not an integer';
       const after = before + (parseInteger(args[3]) ?? 0n);
       if (!isInt64(after)) return WOULD_OVERFLOW;
-      hash.increase(field, Buffer.from(String(after)), binaryText(args[3]));
+      hash.increase(field, bytesOfText(`${after}`), binaryText(args[3]));
       out.integer(after);
       return undefined;
     },

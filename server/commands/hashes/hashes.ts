@@ -1,14 +1,14 @@
 /** Commands that read and write fields of a hash. */
 
-import type { Work } from '../../../cluster/collections/key-command.js';
 import { binaryText } from '../../../cluster/short-bytes.js';
 import { elementScan, isPacked } from '../../collections/element-scan.js';
 import type { KeyFunction } from '../../collections/key-type.js';
 import { HASH, type Keyed } from '../../collections/keyed.js';
 import { replyFault } from '../../collections/reply-fault.js';
-import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
+import { eachOf, inSteps } from '../../collections/work.js';
+import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { CommandRow } from '../command.js';
-import { wrongArity } from '../errors.js';
+import { wrongArity } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { writeField, writeValue } from './write-fields.js';
 
@@ -19,14 +19,13 @@ function pairsOnly(name: string): (args: readonly Buffer[]) => string | undefine
   return (args) => (args.length % 2 === 0 ? undefined : wrongArity(name));
 }
 
-/** Returns how many fields are new. */
-function* setFields(hash: Keyed, args: readonly Buffer[]): Work<number> {
-  let added = 0;
-  for (let at = 2; at < args.length; at += 2) {
-    if (hash.set(binaryText(args[at]), args[at + 1])) added++;
-    if (at % ITEMS_A_STEP === 0) yield;
-  }
-  return added;
+/** `reply` gets the number of new fields. */
+function settingFields(reply: (out: ReplyBuffer, added: number) => void): HashRun {
+  return (hash, { args, out }) => {
+    const sizeBefore = hash.size;
+    const set = (pair: number) => hash.set(binaryText(args[2 * pair + 2]), args[2 * pair + 3]);
+    return inSteps(args.length / 2 - 1, set, () => reply(out, hash.size - sizeBefore));
+  };
 }
 
 /** Writes how many of the fields in the arguments the function counts. */
@@ -52,21 +51,14 @@ export const hashCommands: readonly CommandRow[] = [
       'O(1) for each field/value pair added, so O(N) to add N field/value pairs when the command is called with multiple field/value pairs.',
     summary: 'Set fields of a hash. Returns how many of them are new',
     check: pairsOnly('hset'),
-    *run(hash, { args, out }) {
-      out.integer(yield* setFields(hash, args));
-      return undefined;
-    },
+    run: settingFields((out, added) => out.integer(added)),
   }),
   onKey(HASH, {
     name: 'hmset',
     complexity: 'O(N) where N is the number of fields being set.',
     summary: 'Set fields of a hash',
     check: pairsOnly('hmset'),
-    *run(hash, { args, out }) {
-      yield* setFields(hash, args);
-      out.ok();
-      return undefined;
-    },
+    run: settingFields((out) => out.ok()),
   }),
   onKey(HASH, {
     name: 'hsetnx',
@@ -90,11 +82,14 @@ export const hashCommands: readonly CommandRow[] = [
     complexity: 'O(N) where N is the number of fields being requested.',
     summary: 'Get the values of several fields of a hash',
     run(hash, { args, out }) {
-      const fields = args.slice(2).map((field) => binaryText(field));
-      const fault = replyFault(fields.map((field) => hash.get(field)?.length ?? 0));
+      const values = args.slice(2).map((field) => hash.get(binaryText(field)));
+      const fault = replyFault(values.map((value) => value?.length ?? 0));
       if (fault !== undefined) return fault;
-      out.array(fields.length);
-      for (const field of fields) writeValue(out, hash, field);
+      out.array(values.length);
+      for (const value of values) {
+        if (value === undefined) out.nullBulk();
+        else out.bulk(value);
+      }
       return undefined;
     },
   }),

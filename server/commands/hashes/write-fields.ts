@@ -3,7 +3,7 @@ import type { Keyed } from '../../collections/keyed.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 
 export function writeField(out: ReplyBuffer, field: string): void {
-  out.bulk(Buffer.from(field, 'latin1'));
+  out.bulkBinary(field);
 }
 
 /** The value of a field, or null if there is none. */

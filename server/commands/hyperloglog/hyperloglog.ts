@@ -1,17 +1,19 @@
 /** `PFADD`, `PFCOUNT` and `PFMERGE`. */
 
-import type { Keys } from '../../../cluster/executor/keys.js';
-import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { WRONG_TYPE } from '../../../cluster/updates/held.js';
 import type { ObjectBytes } from '../../../cluster/version/codec.js';
 import { STRING } from '../../collections/key-type.js';
 import type { Server } from '../../server.js';
-import { refusesKeys } from '../arguments/key-argument.js';
+import { checkKeys, keysAt } from '../arguments/key-argument.js';
 import type { CommandRow, Handler } from '../command.js';
+import { fail } from '../command-error.js';
+import { callFunction, type FunctionCall, functionOf } from '../function-call.js';
 import { Gather } from '../gather.js';
-import { functionStep, onKey, opened } from '../on-key.js';
-import { getStep, inOneStep, type Steps } from '../steps.js';
+import { opened, readRow } from '../key-access.js';
+import { onKey } from '../on-key.js';
+import { runAtomically } from '../program.js';
+import { encoded } from '../reply.js';
 import { estimatedCount } from './estimate.js';
 import { REGISTERS } from './registers.js';
 import { Sketch } from './sketch.js';
@@ -23,17 +25,15 @@ function sketchIn(server: Server, address: Address, object: ObjectBytes | undefi
 }
 
 const count: Handler = (call) => {
-  const { server, slot, connection, args } = call;
-  if (refusesKeys(call, 1)) return;
+  const { server, connection, args } = call;
+  checkKeys(call, 1);
   const { db, session } = connection;
   const together = new Uint8Array(REGISTERS);
   let alone = 0n;
-  const gather = new Gather<string>(
-    call,
-    args.length - 1,
-    () => slot.out.integer(args.length === 2 ? alone : estimatedCount(together)),
-    (errors) => errors.find((error) => error !== undefined),
-  );
+  const gather = new Gather<string>(call, args.length - 1, (errors) => {
+    for (const error of errors) if (error !== undefined) fail(error);
+    return args.length === 2 ? alone : estimatedCount(together);
+  });
   gather.ask((index) => {
     const address = session.addressOf(db, args[index + 1]);
     session.get(address, index, (at, failure, object) => {
@@ -48,40 +48,23 @@ const count: Handler = (call) => {
   });
 };
 
+/** Merges all keys into the first one. */
 const merge: Handler = (call) => {
-  const { server, slot, connection, args } = call;
-  if (refusesKeys(call, 1)) return;
-  const addresses = args.slice(1).map((key) => connection.addressOf(key));
-  inOneStep<string>(
-    call,
-    addresses.map((address) => ({ address, reads: true })),
-    (within) => merged(server, within, addresses),
-    (error) => {
-      if (error !== '') return error;
-      slot.out.ok();
-      return undefined;
-    },
-  );
+  const addresses = keysAt(call, 1);
+  runAtomically(call, addresses, function* (keys) {
+    const registers = Buffer.alloc(REGISTERS);
+    let isDense = false;
+    for (const address of addresses) {
+      const sketch = sketchIn(call.server, address, yield* readRow(keys, address));
+      if (typeof sketch === 'string') fail(sketch);
+      sketch?.raise(registers);
+      isDense ||= sketch?.isDense === true;
+      yield;
+    }
+    const request: FunctionCall = [functionOf(hyperloglogCommands, 'pfmerge'), registers, isDense ? 'dense' : 'sparse'];
+    return encoded(yield* callFunction(keys, addresses[0], request));
+  });
 };
-
-/** Merges all into the first one. Returns the text of an error, or nothing. */
-function* merged(server: Server, within: Keys, addresses: readonly Address[]): Steps<string | Failure> {
-  const registers = Buffer.alloc(REGISTERS);
-  let isDense = false;
-  for (const address of addresses) {
-    const { failure, object } = yield* getStep(within, address);
-    if (failure !== undefined) return failure;
-    const sketch = sketchIn(server, address, object);
-    if (typeof sketch === 'string') return sketch;
-    sketch?.raise(registers);
-    isDense ||= sketch?.isDense === true;
-  }
-  const [target] = addresses;
-  if (target === undefined) return '';
-  const done = yield* functionStep(within, target, ['pfmerge', target.key, registers, isDense ? 'dense' : 'sparse']);
-  if ('error' in done) return done.error;
-  return 'code' in done ? done : '';
-}
 
 /** `PFADD`, `PFCOUNT`, `PFMERGE`. */
 export const hyperloglogCommands: readonly CommandRow[] = [
@@ -118,7 +101,7 @@ export const hyperloglogCommands: readonly CommandRow[] = [
       name: 'pfmerge',
       complexity: 'O(N) to merge N HyperLogLogs, but with high constant times.',
       summary: 'Merge HyperLogLogs into one. It is one step',
-      // Runs on the target. The arguments are what `merged` has found.
+      // Runs on the target. The arguments are what `merge` has found.
       run(text, { args: [, , registers, form], out }) {
         const sketch = text.value === undefined ? Sketch.empty() : Sketch.of(text.value, text.beside);
         if (typeof sketch === 'string') return sketch;

@@ -3,10 +3,7 @@
 import type { Work } from '../../../cluster/collections/key-command.js';
 import { workNow } from '../../../cluster/collections/key-command.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
-import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { Change } from '../../../cluster/updates/change.js';
-import type { VersionVector } from '../../../cluster/version/object.js';
 import { writeWhole } from '../../collections/whole.js';
 import type { Sibling } from '../../rdb/file-parser.js';
 import { type RestoredValue, restoring } from '../../rdb/restored-value.js';
@@ -15,24 +12,23 @@ import { WRITTEN_TYPES } from '../../rdb/value-types.js';
 import { RDB_VERSION } from '../../rdb/versioned-payload.js';
 import type { Server } from '../../server.js';
 import { absoluteExpiryMs } from '../arguments/expiry.js';
-import { refusesKey } from '../arguments/key-argument.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
-import { type CommandRow, type Handler, refuse } from '../command.js';
-import { NOT_AN_INTEGER, refusesFailure, SYNTAX_ERROR, wrongArity } from '../errors.js';
-import { keepsSiblings, readable, shownAt } from '../shown-sibling.js';
-import { getStep, inOneStep, modifyStep, putStep, runSteps, type Steps, workStep } from '../steps.js';
-import { writeBulkOrNull } from '../strings/put-string.js';
+import { keyAt } from '../arguments/key-argument.js';
+import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
+import type { Call, CommandRow, Handler } from '../command.js';
+import { asCommandError, CommandError, fail, NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from '../command-error.js';
+import { DELETE, putString, readRow, update } from '../key-access.js';
+import { type Program, runAtomically, runDirectly, type Steps } from '../program.js';
+import { OK, type Reply } from '../reply.js';
+import { isShown, keepsSiblings } from '../shown-sibling.js';
+import { NOTHING_SEEN, setIfAbsent } from '../strings/put-string.js';
 import { dumpVersion } from './dump-version.js';
 import { copyCollection } from './put-collection.js';
 import { readDumped } from './read-dumped.js';
-import { writeSiblings } from './restore-siblings.js';
 
 const BUSY_KEY = 'BUSYKEY Target key name already exists.';
 const BAD_VERSION = `ERR VERSION must be an RDB version from ${RDB_VERSION.redis70} to ${RDB_VERSION.redis88}`;
 const ONLY_STRINGS = 'ERR only strings have siblings';
 const STRICT_SIBLINGS = 'ERR the key has siblings, which a strict keyspace can not store';
-/** No error. */
-const RESTORED = '';
 const FREQ_MAX = 255n;
 const FIRST_OPTION = 4;
 const NEVER = 0;
@@ -41,7 +37,6 @@ const EXPIRED = 1;
 const ELEMENTS_UNREAD_MAX = 512;
 /** The collection in a longer payload is read in steps, while the key is taken. */
 const READ_AT_ONCE_BYTES_MAX = 32 * 1024;
-const NOTHING_SEEN: VersionVector = new Map();
 const FAULTS: Readonly<Record<Exclude<PayloadFault, 'too long'>, string>> = {
   footer: 'ERR DUMP payload version or checksum are wrong',
   data: 'ERR Bad data format',
@@ -50,22 +45,20 @@ const FAULTS: Readonly<Record<Exclude<PayloadFault, 'too long'>, string>> = {
 };
 
 const dump: Handler = (call) => {
-  const { server, slot, connection, args } = call;
+  const { server, slot, args } = call;
   const hasVersion = args.length === 4 && keyword(args[2]) === 'VERSION';
-  if (args.length !== 2 && !hasVersion) return refuse(server, slot, wrongArity('dump'));
-  if (refusesKey(call, args[1])) return;
-  const address = connection.addressOf(args[1]);
+  if (args.length !== 2 && !hasVersion) fail(wrongArity('dump'));
+  const address = keyAt(call, 1);
   if (hasVersion) {
     const version = Number(parseInt64(args[3]));
-    if (!(version >= RDB_VERSION.redis70 && version <= RDB_VERSION.redis88)) return refuse(server, slot, BAD_VERSION);
-    return dumpVersion(call, address, version);
+    if (!(version >= RDB_VERSION.redis70 && version <= RDB_VERSION.redis88)) fail(BAD_VERSION);
+    return runDirectly(call, (keys) => dumpVersion(call, keys, address, version));
   }
-  readDumped(server, connection.session, address, (failure, dumped) => {
-    if (refusesFailure(server, slot, failure)) return;
+  runDirectly(call, function* (keys) {
+    const { dumped } = yield* readDumped(server, keys, address);
     server.statistics.countLookup(dumped !== undefined);
     slot.readBytes = dumped?.payload.length ?? 0;
-    writeBulkOrNull(slot, dumped?.payload);
-    slot.complete();
+    return dumped?.payload;
   });
 };
 
@@ -76,8 +69,8 @@ interface RestoreOptions {
   readonly siblings: readonly Sibling[];
 }
 
-/** The options, or Redis's error. `IDLETIME` and `FREQ` are checked, but have no effect. */
-function parseOptions(args: readonly Buffer[]): RestoreOptions | string {
+/** The options. `IDLETIME` and `FREQ` are checked, but have no effect. */
+function parseOptions(args: readonly Buffer[]): RestoreOptions {
   let replaces = false;
   let isAbsolute = false;
   const siblings: Sibling[] = [];
@@ -91,87 +84,69 @@ function parseOptions(args: readonly Buffer[]): RestoreOptions | string {
       isAbsolute = true;
     } else if (word === 'SIBLING' && i + 2 < args.length) {
       const expiryMs = Number(parseInt64(args[i + 2]));
-      if (!(expiryMs >= 0 && expiryMs <= Number.MAX_SAFE_INTEGER)) return NOT_AN_INTEGER;
+      if (!(expiryMs >= 0 && expiryMs <= Number.MAX_SAFE_INTEGER)) fail(NOT_AN_INTEGER);
       siblings.push({ value: args[i + 1], expiryMs });
       i += 2;
     } else if ((word === 'IDLETIME' || word === 'FREQ') && hasValue && (given === undefined || given === word)) {
-      const value = parseInt64(args[++i]);
-      if (value === undefined) return NOT_AN_INTEGER;
-      if (word === 'IDLETIME' && value < 0n) return 'ERR Invalid IDLETIME value, must be >= 0';
-      if (word === 'FREQ' && (value < 0n || value > FREQ_MAX)) return 'ERR Invalid FREQ value, must be >= 0 and <= 255';
+      const value = integerOf(args[++i]);
+      if (word === 'IDLETIME' && value < 0n) fail('ERR Invalid IDLETIME value, must be >= 0');
+      if (word === 'FREQ' && (value < 0n || value > FREQ_MAX)) fail('ERR Invalid FREQ value, must be >= 0 and <= 255');
       given = word;
     } else {
-      return SYNTAX_ERROR;
+      fail(SYNTAX_ERROR);
     }
   }
   return { replaces, isAbsolute, siblings };
 }
 
 const restore: Handler = (call) => {
-  const { server, slot, connection, args } = call;
-  if (refusesKey(call, args[1])) return;
+  const { server, connection, args } = call;
+  const address = keyAt(call, 1);
   const options = parseOptions(args);
-  if (typeof options === 'string') {
-    refuse(server, slot, options);
-    return;
-  }
-  const address = connection.addressOf(args[1]);
   const { replaces } = options;
-  const reading = (): Work<Restorable | string> => restorable(server, args, options);
-  const answer = (error: string): string | undefined => {
-    if (error !== RESTORED) return error;
-    slot.out.ok();
-    return undefined;
-  };
-  if (options.siblings.length > 0) {
-    const siblings = allSiblings(server, args, address, options);
-    if (typeof siblings === 'string') return refuse(server, slot, siblings);
-    const steps = (within: Keys): Steps<boolean | Failure> =>
-      writeSiblings(server, within, address, siblings, replaces);
-    return inOneStep(call, [{ address, reads: true }], steps, (isWritten) => answer(isWritten ? RESTORED : BUSY_KEY));
+  if (options.siblings.length > 0) return restoreSiblings(call, address, options);
+  function* parse(): Work<Restorable | CommandError> {
+    try {
+      return yield* restorable(server, args, options);
+    } catch (thrown) {
+      return asCommandError(thrown);
+    }
   }
   if (args[3].length > READ_AT_ONCE_BYTES_MAX && args[3][0] !== WRITTEN_TYPES.string) {
-    function* inSteps(within: Keys): Steps<string | Failure> {
-      const given = yield* workStep(reading());
-      return yield* restoringKey(server, within, address, given, replaces);
-    }
-    inOneStep(call, [{ address, reads: true }], inSteps, answer);
-    return;
+    return runAtomically(call, [address], function* (tx) {
+      return yield* restoreKey(server, tx, address, yield* parse(), replaces);
+    });
   }
-  const given = workNow(reading());
+  const given = workNow(parse());
   // To read the elements takes longer than most commands, and thousands of payloads may come at once.
   connection.context.share.note(server.clock.monotonicUs());
-  const steps = (within: Keys): Steps<string | Failure> => restoringKey(server, within, address, given, replaces);
-  if (typeof given === 'object' && given.value.type !== 'string') {
-    // The elements of a large one get their rows at once if nothing is there, and somebody has to know that.
-    const reads = !replaces || given.value.count > ELEMENTS_UNREAD_MAX;
-    inOneStep(call, [{ address, reads }], steps, answer);
-    return;
-  }
-  // A string takes one change or one write, so it needs no turn.
-  runSteps(steps(connection.session), (result) => {
-    if (typeof result === 'object') return void refusesFailure(server, slot, result);
-    const error = answer(result);
-    if (error === undefined) slot.complete();
-    else refuse(server, slot, error);
-  });
+  const program: Program = (keys) => restoreKey(server, keys, address, given, replaces);
+  // A string takes one update or one put, so it needs no transaction.
+  if (given instanceof CommandError || given.value.type === 'string') runDirectly(call, program);
+  // The elements of a large collection get their rows at once if the key is missing, so the key must be read.
+  else if (!replaces || given.value.count > ELEMENTS_UNREAD_MAX) runAtomically(call, [address], program);
+  else runAtomically(call, [], program, [address]);
 };
 
-/** The payload's string and the older siblings, or an error. */
-function allSiblings(
-  server: Server,
-  args: readonly Buffer[],
-  address: Address,
-  options: RestoreOptions,
-): readonly Sibling[] | string {
-  if (server.node.strict.covers(address)) return STRICT_SIBLINGS;
+/** `RESTORE … SIBLING value expiry …`: writes the payload's string and its older siblings atomically. */
+function restoreSiblings(call: Call, address: Address, options: RestoreOptions): void {
+  const { server, args } = call;
+  if (server.node.strict.covers(address)) fail(STRICT_SIBLINGS);
   const given = workNow(restorable(server, args, options));
-  if (typeof given === 'string') return given;
-  if (given.value.type !== 'string') return ONLY_STRINGS;
+  if (given.value.type !== 'string') fail(ONLY_STRINGS);
   const max = server.config.valueMaxLen;
-  if (options.siblings.some(({ value }) => value.length > max)) return tooLong(max);
+  if (options.siblings.some(({ value }) => value.length > max)) fail(tooLong(max));
   // An expired newest value is written too: with reconcile=newest it must go on hiding the older ones.
-  return [{ value: given.value.text, expiryMs: given.expiryMs ?? EXPIRED }, ...options.siblings];
+  const siblings = [{ value: given.value.text, expiryMs: given.expiryMs ?? EXPIRED }, ...options.siblings];
+  runAtomically(call, [address], function* (tx) {
+    if (!options.replaces && isShown(server, address, yield* readRow(tx, address))) fail(BUSY_KEY);
+    // The oldest replaces whatever the key holds. The others have seen nothing, so they are added beside it.
+    for (const [index, { value, expiryMs }] of siblings.toReversed().entries()) {
+      yield* putString(tx, address, index === 0 ? undefined : NOTHING_SEEN, value, expiryMs);
+      yield;
+    }
+    return OK;
+  });
 }
 
 function tooLong(max: number): string {
@@ -184,19 +159,14 @@ interface Restorable {
   readonly expiryMs: number | undefined;
 }
 
-/** What is to be written, or Redis's error. */
-function* restorable(
-  server: Server,
-  args: readonly Buffer[],
-  { isAbsolute }: RestoreOptions,
-): Work<Restorable | string> {
-  const ttl = parseInt64(args[2]);
-  if (ttl === undefined) return NOT_AN_INTEGER;
-  if (ttl < 0n) return 'ERR Invalid TTL value, must be >= 0';
+/** What is to be written. */
+function* restorable(server: Server, args: readonly Buffer[], { isAbsolute }: RestoreOptions): Work<Restorable> {
+  const ttl = integerOf(args[2]);
+  if (ttl < 0n) fail('ERR Invalid TTL value, must be >= 0');
   const max = server.config.valueMaxLen;
   const given = yield* restoring(args[3], max, server.clock.nowMs());
-  if (given === 'too long') return tooLong(max);
-  if (typeof given === 'string') return FAULTS[given];
+  if (given === 'too long') fail(tooLong(max));
+  if (typeof given === 'string') fail(FAULTS[given]);
   const nowMs = server.clock.nowMs();
   if (given.type !== 'string' && given.isOver) return { value: given, expiryMs: undefined };
   if (ttl === 0n) return { value: given, expiryMs: NEVER };
@@ -204,64 +174,31 @@ function* restorable(
   return { value: given, expiryMs: expiryMs !== undefined && expiryMs > nowMs ? expiryMs : undefined };
 }
 
-function* restoringKey(
+function* restoreKey(
   server: Server,
-  within: Keys,
+  keys: Keys,
   address: Address,
-  given: Restorable | string,
+  given: Restorable | CommandError,
   replaces: boolean,
-): Steps<string | Failure> {
-  const isWritable = typeof given === 'object' && given.expiryMs !== undefined;
-  if (!replaces && !isWritable) {
+): Steps<Reply> {
+  if (given instanceof CommandError || given.expiryMs === undefined) {
     // As in Redis, an existing key is reported before wrong arguments.
-    const { failure, object } = yield* getStep(within, address);
-    if (failure !== undefined) return failure;
-    if (shownAt(server, address, readable(server, object)) >= 0) return BUSY_KEY;
-  }
-  if (typeof given === 'string') return given;
-  const { value, expiryMs } = given;
-  if (expiryMs === undefined) {
+    if (!replaces && isShown(server, address, yield* readRow(keys, address))) fail(BUSY_KEY);
+    if (given instanceof CommandError) throw given;
     // Only the old value goes, as in Redis.
-    if (!replaces) return RESTORED;
-    const deleted = yield* modifyStep(within, address, { kind: 'delete', context: undefined });
-    return deleted.failure ?? RESTORED;
+    if (replaces) yield* update(keys, address, DELETE);
+    return OK;
   }
-  const isWritten = yield* write(server, within, address, value, expiryMs, replaces);
-  return typeof isWritten === 'object' ? isWritten : isWritten ? RESTORED : BUSY_KEY;
-}
-
-/** Returns whether it has written: not if something is there and `replaces` is false. */
-function* write(
-  server: Server,
-  within: Keys,
-  address: Address,
-  value: RestoredValue,
-  expiryMs: number,
-  replaces: boolean,
-): Steps<boolean | Failure> {
+  const { value, expiryMs } = given;
   if (value.type !== 'string') {
-    const isWritten = yield* copyCollection(within, address, { ...value, expiryMs }, replaces, () => true);
-    return isWritten ?? { code: 'Refused', reason: 'this node runs no commands on keys' };
+    return (yield* copyCollection(keys, address, { ...value, expiryMs }, replaces, () => true)) ? OK : fail(BUSY_KEY);
   }
-  const { text } = value;
-  const hasSiblings = keepsSiblings(server, address);
-  if (replaces && !hasSiblings) {
-    const failure = yield* putStep(within, address, undefined, { tombstone: false, expiryMs, value: text });
-    return failure ?? true;
-  }
+  const set = setIfAbsent(server, address, value.text, expiryMs);
+  if (!replaces) return (yield* update(keys, address, set)) ? OK : fail(BUSY_KEY);
   // To replace every sibling the write has to read them first. Without a context it replaces what it has read.
-  const context = hasSiblings && !replaces ? NOTHING_SEEN : undefined;
-  const set: Change = {
-    kind: 'set',
-    condition: replaces ? 'always' : 'absent',
-    keepExpiry: false,
-    expiryMs,
-    value: text,
-    context,
-    answersPrevious: false,
-  };
-  const { failure, applied } = yield* modifyStep(within, address, set);
-  return failure ?? applied;
+  if (keepsSiblings(server, address)) yield* update(keys, address, { ...set, condition: 'always', context: undefined });
+  else yield* putString(keys, address, undefined, value.text, expiryMs);
+  return OK;
 }
 
 /** `DUMP`, `RESTORE`. */

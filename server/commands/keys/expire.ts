@@ -2,11 +2,11 @@
 
 import { EXPIRE_IF_GREATER, EXPIRE_IF_LESS, EXPIRE_IF_NONE, EXPIRE_IF_SOME } from '../../../cluster/updates/expire.js';
 import { absoluteExpiryMs, type ExpiryUnit } from '../arguments/expiry.js';
-import { refusesKey } from '../arguments/key-argument.js';
-import { parseInt64 } from '../arguments/words.js';
-import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
-import { refusesFailure } from '../errors.js';
-import { readable, shownAt, shownExpiryMs } from '../shown-sibling.js';
+import { integerOf } from '../arguments/words.js';
+import type { Call, CommandRow, Handler } from '../command.js';
+import { fail } from '../command-error.js';
+import { expiryOfKey } from '../shown-sibling.js';
+import { oneIfApplied, readKey, updateKey } from '../single-key.js';
 
 const NEVER = 0;
 const REPLY_NO_KEY = -2;
@@ -20,43 +20,32 @@ const CONDITION_FLAGS: Readonly<Record<string, number | undefined>> = {
   LT: EXPIRE_IF_LESS,
 };
 
-/** The flags of `NX|XX|GT|LT`, or Redis's error. */
-function parseConditions(args: readonly Buffer[]): number | string {
+/** The flags of `NX|XX|GT|LT`. */
+function parseConditions(args: readonly Buffer[]): number {
   let flags = 0;
   for (let i = FIRST_CONDITION; i < args.length; i++) {
     const word = args[i].toString('latin1');
     const flag = CONDITION_FLAGS[word.toUpperCase()];
-    if (flag === undefined) return `ERR Unsupported option ${word}`;
+    if (flag === undefined) fail(`ERR Unsupported option ${word}`, 'latin1');
     flags |= flag;
   }
   const others = EXPIRE_IF_SOME | EXPIRE_IF_GREATER | EXPIRE_IF_LESS;
   if ((flags & EXPIRE_IF_NONE) !== 0 && (flags & others) !== 0) {
-    return 'ERR NX and XX, GT or LT options at the same time are not compatible';
+    fail('ERR NX and XX, GT or LT options at the same time are not compatible');
   }
   if ((flags & EXPIRE_IF_GREATER) !== 0 && (flags & EXPIRE_IF_LESS) !== 0) {
-    return 'ERR GT and LT options at the same time are not compatible';
+    fail('ERR GT and LT options at the same time are not compatible');
   }
   return flags;
 }
 
 function expireHandler(name: string, unit: ExpiryUnit, isAbsolute: boolean): Handler {
   return (call) => {
-    const { server, slot, args } = call;
+    const { server, args } = call;
     const condition = parseConditions(args);
-    if (typeof condition === 'string') {
-      refuse(server, slot, condition, 'latin1');
-      return;
-    }
-    const value = parseInt64(args[2]);
-    if (value === undefined) {
-      refuse(server, slot, 'ERR value is not an integer or out of range');
-      return;
-    }
+    const value = integerOf(args[2]);
     const expiryMs = absoluteExpiryMs(value, unit, isAbsolute, server.clock.nowMs());
-    if (expiryMs === undefined) {
-      refuse(server, slot, `ERR invalid expire time in '${name}' command`);
-      return;
-    }
+    if (expiryMs === undefined) fail(`ERR invalid expire time in '${name}' command`);
     changeExpiry(call, condition, expiryMs);
   };
 }
@@ -64,33 +53,19 @@ function expireHandler(name: string, unit: ExpiryUnit, isAbsolute: boolean): Han
 const persist: Handler = (call) => changeExpiry(call, 0, NEVER);
 
 function changeExpiry(call: Call, condition: number, expiryMs: number): void {
-  const { server, slot, connection, args } = call;
-  if (refusesKey(call, args[1])) return;
-  const address = connection.addressOf(args[1]);
-  const change = { kind: 'expire', condition, expiryMs } as const;
-  connection.session.modify(address, change, undefined, (_state, failure, applied) => {
-    if (refusesFailure(server, slot, failure)) return;
-    slot.out.integer(applied ? 1 : 0);
-    slot.complete();
-  });
+  updateKey(call, { kind: 'expire', condition, expiryMs }, oneIfApplied);
 }
 
 /** `answer` computes the reply from the time of expiry (absolute, ms) and the present time. */
 function expiryHandler(answer: (expiryMs: number, nowMs: number) => number): Handler {
   return (call) => {
-    const { server, slot, connection, args } = call;
-    if (refusesKey(call, args[1])) return;
-    const address = connection.addressOf(args[1]);
-    connection.session.get(address, undefined, (_state, failure, held) => {
-      if (refusesFailure(server, slot, failure)) return;
-      const object = readable(server, held);
+    const { server } = call;
+    readKey(call, (object, address) => {
       const nowMs = server.clock.nowMs();
-      const at = shownAt(server, address, object);
-      const expiryMs = object === undefined || at < 0 ? undefined : shownExpiryMs(object, at);
+      const expiryMs = expiryOfKey(server, address, object);
       server.statistics.countLookup(expiryMs !== undefined);
-      if (expiryMs === undefined) slot.out.integer(REPLY_NO_KEY);
-      else slot.out.integer(expiryMs === NEVER ? REPLY_NO_EXPIRY : answer(expiryMs, nowMs));
-      slot.complete();
+      if (expiryMs === undefined) return REPLY_NO_KEY;
+      return expiryMs === NEVER ? REPLY_NO_EXPIRY : answer(expiryMs, nowMs);
     });
   };
 }

@@ -1,21 +1,25 @@
 /** Commands for keys of any type: deletion, existence, type. */
 
-import type { ModifyDone } from '../../../cluster/executor/keys.js';
-import type { Change } from '../../../cluster/updates/change.js';
-import { refusesKey, refusesKeys } from '../arguments/key-argument.js';
+import type { Keys, ModifyDone } from '../../../cluster/executor/keys.js';
+import type { Failure } from '../../../cluster/failure.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import type { Server } from '../../server.js';
+import { checkKeys, keyAt } from '../arguments/key-argument.js';
 import type { CommandRow, Handler } from '../command.js';
-import { refusesFailure } from '../errors.js';
+import { respondWith } from '../errors.js';
 import { Gather } from '../gather.js';
-import { readable, shownAt, shownType } from '../shown-sibling.js';
-
-const DELETE: Change = { kind: 'delete', context: undefined };
+import { DELETE } from '../key-access.js';
+import { simple } from '../reply.js';
+import { shownType } from '../shown-sibling.js';
+import { oneIfApplied, updateKey } from '../single-key.js';
 
 const del: Handler = (call) => {
-  const { slot, connection, args } = call;
-  if (refusesKeys(call, 1)) return;
+  const { connection, args } = call;
+  if (args.length === 2) return updateKey(call, DELETE, oneIfApplied);
+  checkKeys(call, 1);
   const { db, session } = connection;
   let deleted = 0;
-  const gather = new Gather<undefined>(call, args.length - 1, () => slot.out.integer(deleted));
+  const gather = new Gather<undefined>(call, args.length - 1, () => deleted);
   const arrived: ModifyDone<number> = (index, failure, applied) => {
     if (applied) deleted++;
     gather.arrived(index, failure, undefined);
@@ -26,36 +30,42 @@ const del: Handler = (call) => {
   });
 };
 
+/** Looks up the type of a key; undefined: it is missing. A collection that a transaction has decoded is not encoded for this. */
+function readType(
+  server: Server,
+  keys: Keys,
+  address: Address,
+  done: (failure?: Failure, type?: string) => void,
+): void {
+  const found: typeof done = (failure, type) => {
+    if (failure === undefined) server.statistics.countLookup(type !== undefined);
+    done(failure, type);
+  };
+  const live = keys.liveType?.(address);
+  if (live !== undefined) found(undefined, live);
+  else keys.get(address, undefined, (_state, failure, object) => found(failure, shownType(server, address, object)));
+}
+
 const exists: Handler = (call) => {
-  const { server, slot, connection, args } = call;
-  if (refusesKeys(call, 1)) return;
+  const { server, connection, args } = call;
+  checkKeys(call, 1);
   const { db, session } = connection;
-  let found = 0;
-  const gather = new Gather<undefined>(call, args.length - 1, () => {
-    server.statistics.keyspaceHits += found;
-    server.statistics.keyspaceMisses += args.length - 1 - found;
-    slot.out.integer(found);
-  });
-  gather.ask((index) => {
-    const address = session.addressOf(db, args[index + 1]);
-    session.get(address, index, (at, failure, object) => {
-      if (shownAt(server, address, readable(server, object)) >= 0) found++;
-      gather.arrived(at, failure, undefined);
-    });
+  const gather = new Gather<string>(
+    call,
+    args.length - 1,
+    (types) => types.filter((type) => type !== undefined).length,
+  );
+  gather.ask((at) => {
+    readType(server, session, session.addressOf(db, args[at + 1]), (failure, type) =>
+      gather.arrived(at, failure, type),
+    );
   });
 };
 
 const type: Handler = (call) => {
-  const { server, slot, connection, args } = call;
-  if (refusesKey(call, args[1])) return;
-  const address = connection.addressOf(args[1]);
-  connection.session.get(address, undefined, (_state, failure, object) => {
-    if (refusesFailure(server, slot, failure)) return;
-    const found = shownType(server, address, object);
-    server.statistics.countLookup(found !== undefined);
-    slot.out.simple(found ?? 'none');
-    slot.complete();
-  });
+  readType(call.server, call.connection.session, keyAt(call, 1), (failure, found) =>
+    respondWith(call, failure, () => simple(found ?? 'none')),
+  );
 };
 
 const PER_KEY = 'O(N) where N is the number of keys that will be removed.';

@@ -13,7 +13,8 @@ import type { Server } from '../../server.js';
 import { filterOf, INVALID_CURSOR, parseCursor, parseScanOptions } from '../arguments/scan-arguments.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
-import { refusesFailure, SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
+import { refusesFailure } from '../errors.js';
 import { isToldOfNode, isToldOfNodeBy } from '../scan-scope.js';
 import { shownType } from '../shown-sibling.js';
 

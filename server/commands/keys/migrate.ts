@@ -1,19 +1,22 @@
 /** `MIGRATE`: sends keys to another server by `RESTORE`, and deletes those that it has taken and nobody has changed since. */
 import type { Keys } from '../../../cluster/executor/keys.js';
-import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { siblingCount } from '../../../cluster/version/encoded.js';
 import type { KeySpec } from '../../catalogue/described-command.js';
 import { InFlight } from '../../dump-files/in-flight.js';
 import { type ExpiringFields, expiryCommands } from '../../leave/read-value.js';
 import type { Server } from '../../server.js';
-import { refusesKeys } from '../arguments/key-argument.js';
+import { checkKeys } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
-import { type Call, type CommandRow, refuse } from '../command.js';
-import { failureText, NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { askingBy, beginAlone } from '../behind-others.js';
+import type { Call, CommandRow } from '../command.js';
+import { CommandError, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
+import { respondWith } from '../errors.js';
+import { DELETE, readRows, update } from '../key-access.js';
 import { hasNewElements, isThere, type KeyMark, markKey, stateOf } from '../key-state.js';
-import { keepsSiblings, readable, shownAt, shownExpiryMs } from '../shown-sibling.js';
-import { askingBy, beginAlone, getEach, inOneStep, modifyStep, type Steps } from '../steps.js';
+import { runAtomically, runProgram, type Steps } from '../program.js';
+import { OK, type Reply, simple } from '../reply.js';
+import { expiryOfKey, keepsSiblings, readable } from '../shown-sibling.js';
 import { MigrationFault, type OtherAddress, OtherServer } from './other-server.js';
 import { readDumped } from './read-dumped.js';
 
@@ -71,13 +74,13 @@ function secretsIn(args: readonly Buffer[]): readonly number[] {
 }
 
 function migrate(call: Call) {
-  const { server, connection, slot, args } = call;
+  const { server, connection, args } = call;
   const options = readOptions(args);
-  if (typeof options === 'string') return refuse(server, slot, options);
+  if (typeof options === 'string') fail(options);
   const [port, db, timeoutMs] = [parseInt64(args[2]), parseInt64(args[4]), parseInt64(args[5])];
-  if (port === undefined || db === undefined || timeoutMs === undefined) return refuse(server, slot, NOT_AN_INTEGER);
-  if (!connection.asksCluster || connection.executing > 0) return refuse(server, slot, IN_TRANSACTION);
-  if (refusesKeys(call, KEY_AT)) return;
+  if (port === undefined || db === undefined || timeoutMs === undefined) fail(NOT_AN_INTEGER);
+  if (!connection.asksCluster || connection.executing > 0) fail(IN_TRANSACTION);
+  checkKeys(call, KEY_AT);
   const target: OtherAddress = {
     host: args[1].toString(),
     port: Number(port),
@@ -121,14 +124,13 @@ async function sendAll(
   };
   try {
     for (const { name, address: from } of keys) {
-      const mark = await markOf(server, session, from);
-      const read = isThere(mark.state) ? await readFor(server, session, from) : undefined;
+      const read = await readFor(server, session, from);
       if (read === undefined) continue;
       sent.found++;
       target ??= await OtherServer.open(server.security, address);
       const to = target;
       await underWay.add(read.value.length, () =>
-        restore(to, name, read, replaces).then(() => void sent.taken.push({ address: from, mark }), note),
+        restore(to, name, read, replaces).then(() => void sent.taken.push({ address: from, mark: read.mark }), note),
       );
     }
     await underWay.end();
@@ -141,36 +143,29 @@ async function sendAll(
 }
 
 interface ReadKey {
+  readonly mark: KeyMark;
   readonly value: Buffer;
   /** Absolute, ms; 0: never. */
   readonly expiryMs: number;
   readonly expiringFields: ExpiringFields;
 }
 
-function markOf(server: Server, session: Keys, address: Address): Promise<KeyMark> {
-  return new Promise((resolve, reject) => {
-    markKey(server, session, address, (failure, mark) =>
-      failure === undefined ? resolve(mark) : reject(new MigrationFault(failureText(failure), true)),
-    );
-  });
-}
-
 /** Undefined: there is no such key. Rejects if it can't be read, or can't be another server's. */
 function readFor(server: Server, session: Keys, address: Address): Promise<ReadKey | undefined> {
+  function* read(): Steps<ReadKey | undefined> {
+    const mark = yield* markKey(server, session, address);
+    if (!isThere(mark.state)) return undefined;
+    const { dumped, object: held } = yield* readDumped(server, session, address);
+    const object = readable(server, held);
+    const expiryMs = expiryOfKey(server, address, object);
+    if (object === undefined || dumped === undefined || expiryMs === undefined) return undefined;
+    if (keepsSiblings(server, address) && siblingCount(object) > 1) fail(HAS_SIBLINGS);
+    return { mark, value: dumped.payload, expiryMs, expiringFields: dumped.expiringFields() };
+  }
   return new Promise((resolve, reject) => {
-    readDumped(server, session, address, (failure, dumped, held) => {
-      if (failure !== undefined) return reject(new MigrationFault(failureText(failure), true));
-      const object = readable(server, held);
-      if (object === undefined || dumped === undefined) return resolve(undefined);
-      if (keepsSiblings(server, address) && siblingCount(object) > 1) {
-        return reject(new MigrationFault(HAS_SIBLINGS, true));
-      }
-      return resolve({
-        value: dumped.payload,
-        expiryMs: shownExpiryMs(object, shownAt(server, address, object)),
-        expiringFields: dumped.expiringFields(),
-      });
-    });
+    runProgram<ReadKey | undefined>(session, read, (result) =>
+      result instanceof CommandError ? reject(new MigrationFault(result.text, true)) : resolve(result),
+    );
   });
 }
 
@@ -184,40 +179,29 @@ async function restore(target: OtherServer, name: Buffer, read: ReadKey, replace
   for (const command of expiryCommands(name, expiringFields)) await target.ask(...command);
 }
 
+/** Deletes the sent keys that are unchanged, and replies. The deletions are committed even if the reply is an error. */
 function end(call: Call, { found, taken, error }: SentKeys, copies: boolean): void {
-  const { server, slot } = call;
-  const answer = (changed: number): string | undefined => {
-    if (error !== undefined || changed > 0) return error ?? CHANGED;
-    if (found === 0) slot.out.simple('NOKEY');
-    else slot.out.ok();
-    return undefined;
+  const reply = (isChanged: boolean): Reply => {
+    if (error !== undefined || isChanged) fail(error ?? CHANGED);
+    return found === 0 ? simple('NOKEY') : OK;
   };
-  if (!copies && taken.length > 0) {
-    const wanted = taken.map(({ address }) => ({ address, reads: true }));
-    inOneStep(call, wanted, (within) => deleting(server, within, taken), answer);
-    return;
+  const addresses = taken.map(({ address }) => address);
+  function* deleteUnchanged(keys: Keys): Steps<Reply> {
+    const unchanged: Address[] = [];
+    yield* readRows(keys, addresses, (at, object) => {
+      const { address, mark } = taken[at];
+      const isSame = mark.state === stateOf(call.server, address, object);
+      if (isSame && !hasNewElements(keys, address, object, mark)) unchanged.push(address);
+      return true;
+    });
+    for (const address of unchanged) {
+      yield* update(keys, address, DELETE);
+      yield;
+    }
+    return reply(unchanged.length < taken.length);
   }
-  const refusal = answer(0);
-  if (refusal === undefined) slot.complete();
-  else refuse(server, slot, refusal);
-}
-
-/** Deletes the keys that are as they were. Returns how many are not. */
-function* deleting(server: Server, within: Keys, taken: SentKeys['taken']): Steps<number | Failure> {
-  const marks = new Map(taken.map(({ address, mark }) => [address, mark]));
-  const same: Address[] = [];
-  const failure = yield* getEach(within, [...marks.keys()], (address, object) => {
-    const mark = marks.get(address);
-    const isSame = mark?.state === stateOf(server, address, object);
-    if (isSame && !hasNewElements(within, address, object, mark)) same.push(address);
-    return true;
-  });
-  if (failure !== undefined) return failure;
-  for (const address of same) {
-    const deleted = yield* modifyStep(within, address, { kind: 'delete', context: undefined });
-    if (deleted.failure !== undefined) return deleted.failure;
-  }
-  return marks.size - same.length;
+  if (copies || taken.length === 0) respondWith(call, undefined, () => reply(false));
+  else runAtomically(call, addresses, deleteUnchanged);
 }
 
 const ONE: KeySpec = { first: KEY_AT, last: KEY_AT, step: 1, flags: ['RW', 'access', 'delete'] };

@@ -1,23 +1,23 @@
 /** `OBJECT`: how Redis would store a value. */
 
-import type { CommandDone } from '../../../cluster/executor/keys.js';
-import type { Failure } from '../../../cluster/failure.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { ObjectBytes } from '../../../cluster/version/codec.js';
 import { highestCounter, newestKind, siblingValue, storedValue } from '../../../cluster/version/encoded.js';
 import { LARGE } from '../../../cluster/version/kinds.js';
 import { countsUses } from '../../admission/eviction.js';
-import { encodeRequest } from '../../collections/key-function.js';
 import { decodeSample, SAMPLE } from '../../collections/sample.js';
 import type { StoredValue } from '../../rdb/stored-value.js';
 import type { Server } from '../../server.js';
-import { refusesKey } from '../arguments/key-argument.js';
+import { keyAt } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
-import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from '../command.js';
-import { refusesFailure } from '../errors.js';
+import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
+import { fail } from '../command-error.js';
+import { inspect, readRow, readWhole } from '../key-access.js';
+import { runDirectly, type Steps } from '../program.js';
+import type { Reply } from '../reply.js';
 import { isCollection, readable, shownAt } from '../shown-sibling.js';
 import { HELP_ROW } from '../subcommand-help.js';
-import { getWhole } from '../whole-key.js';
 import { encodingOf } from './encoding.js';
 
 /** Redis has one shared object for each of these integers. */
@@ -35,45 +35,29 @@ export interface Shown extends StoredValue {
   readonly count?: number;
 }
 
-/** Reads the key `call.args[2]`. If it exists, `answer` writes the reply or returns the text of an error. */
-function look(answer: (call: Call, shown: Shown) => string | undefined): Handler {
-  return (call) => {
-    const { server, slot } = call;
-    glance(call, (shown) => {
-      if (shown === undefined) slot.out.nullBulk();
-      const error = shown && answer(call, shown);
-      if (error === undefined) slot.complete();
-      else refuse(server, slot, error);
+/** A handler that describes the key `call.args[2]`, or replies null if it is missing. */
+export function describing(reply: (call: Call, shown: Shown) => Reply): Handler {
+  return (call) =>
+    runDirectly(call, function* (keys) {
+      const shown = yield* readSample(call.server, keys, keyAt(call, 2));
+      return shown && reply(call, shown);
     });
-  };
 }
 
-/** Reads the key `call.args[2]`, and of a large collection only some elements. Answers the client if that fails. */
-export function glance(call: Call, done: (shown: Shown | undefined) => void): void {
-  const { server, slot, connection, args } = call;
-  if (refusesKey(call, args[2])) return;
-  const { session } = connection;
-  const address = connection.addressOf(args[2]);
-  const show = (failure: Failure | undefined, object: ObjectBytes | undefined): void => {
-    if (!refusesFailure(server, slot, failure)) done(shownOf(server, address, readable(server, object)));
-  };
-  session.get(address, undefined, (_state, failure, object) => {
-    if (failure !== undefined || object === undefined || newestKind(object) !== LARGE) return show(failure, object);
-    if (shownAt(server, address, readable(server, object)) < 0) return done(undefined);
-    const writtenUs = highestCounter(object);
-    const answered: CommandDone = (failed, answer) => {
-      if (refusesFailure(server, slot, failed)) return;
-      const sample = answer && decodeSample(answer);
-      // The key has become something else meanwhile.
-      if (sample === undefined) getWhole(session, address, show);
-      else done({ value: sample.collection, isCollection: true, writtenUs, count: sample.count });
-    };
-    session.command(address, encodeRequest([SAMPLE], 2), answered, { isNext: true, isShared: true });
-  });
+/** Reads a key, but only some elements of a large collection. */
+function* readSample(server: Server, keys: Keys, address: Address): Steps<Shown | undefined> {
+  const object = yield* readRow(keys, address);
+  const shown = shownOf(server, address, object);
+  if (object === undefined || shown === undefined || newestKind(object) !== LARGE) return shown;
+  const sample = decodeSample(yield* inspect(keys, address, [SAMPLE]));
+  // The key has become something else meanwhile.
+  if (sample === undefined) return shownOf(server, address, yield* readWhole(keys, address));
+  return { value: sample.collection, isCollection: true, writtenUs: shown.writtenUs, count: sample.count };
 }
 
 /** What a plain read of the key shows of this object. */
-export function shownOf(server: Server, address: Address, object: ObjectBytes | undefined): Shown | undefined {
+export function shownOf(server: Server, address: Address, held: ObjectBytes | undefined): Shown | undefined {
+  const object = readable(server, held);
   const at = shownAt(server, address, object);
   if (object === undefined || at < 0) return undefined;
   const isOther = isCollection(object, at);
@@ -81,10 +65,7 @@ export function shownOf(server: Server, address: Address, object: ObjectBytes | 
   return { value, isCollection: isOther, writtenUs: highestCounter(object) };
 }
 
-const encoding = look(({ server, slot }, shown) => {
-  slot.out.bulkText(encodingOf(shown, server.config.foreign));
-  return undefined;
-});
+const encoding = describing(({ server }, shown) => encodingOf(shown, server.config.foreign));
 
 /** As Redis counts them. */
 export function referencesTo({ value, isCollection }: Shown): number {
@@ -93,26 +74,19 @@ export function referencesTo({ value, isCollection }: Shown): number {
   return isShared ? SHARED_REFERENCES : 1;
 }
 
-const refCount = look(({ slot }, shown) => {
-  slot.out.integer(referencesTo(shown));
-  return undefined;
-});
+const refCount = describing((_call, shown) => referencesTo(shown));
 
 /** Reads are not recorded, so this is the time since the last write. */
 export function idleSeconds(server: Server, { writtenUs }: Shown): number {
   return Math.max(0, Math.floor(server.node.hybridClock.ageMs(writtenUs) / MS_A_SECOND));
 }
 
-const idleTime = look(({ server, slot }, shown) => {
-  slot.out.integer(idleSeconds(server, shown));
-  return undefined;
-});
+const idleTime = describing(({ server }, shown) => idleSeconds(server, shown));
 
 /** As far as this node knows. It may not have taken part in all reads. */
-const frequency = look(({ server, slot, connection, args }) => {
-  if (!countsUses(server.config)) return NO_LFU;
-  slot.out.integer(server.node.replica.space.frequencyOf(connection.addressOf(args[2])));
-  return undefined;
+const frequency = describing(({ server, connection, args }) => {
+  if (!countsUses(server.config)) fail(NO_LFU);
+  return server.node.replica.space.frequencyOf(connection.addressOf(args[2]));
 });
 
 export const objectCommands: readonly CommandRow[] = [

@@ -1,6 +1,6 @@
 /** What stands behind the key of `SORT`. */
 import { keyword, parseInt64 } from '../arguments/words.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 
 const FIRST_OPTION = 2;
 /** How many arguments follow an option. */

@@ -1,15 +1,18 @@
 /** The patterns of `SORT`: which key, or field of a hash, belongs to an element. */
-import type { Keys, LongRead } from '../../../cluster/executor/keys.js';
-import type { Failure } from '../../../cluster/failure.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import { binaryText } from '../../../cluster/short-bytes.js';
 import type { ObjectBytes } from '../../../cluster/version/codec.js';
 import { newestKind } from '../../../cluster/version/encoded.js';
 import { LARGE } from '../../../cluster/version/kinds.js';
 import { STRING } from '../../collections/key-type.js';
 import { HASH } from '../../collections/keyed.js';
 import type { Server } from '../../server.js';
-import { type FunctionOfKey, functionSteps, opened } from '../on-key.js';
-import { getEach, type Steps } from '../steps.js';
+import { CommandError } from '../command-error.js';
+import { bulkIn, callAll, functionOf, isEmptyReply, SHARED_READ } from '../function-call.js';
+import { hashCommands } from '../hashes/hashes.js';
+import { opened, readRows } from '../key-access.js';
+import type { Steps } from '../program.js';
 
 /** What stands before and behind the `*`, and perhaps a field. */
 interface Pattern {
@@ -21,7 +24,7 @@ interface Pattern {
 const ELEMENT_ITSELF = '#';
 /** Between a key and its field, if something follows. */
 const ARROW = '->';
-const READ: LongRead = { isNext: false, isShared: true };
+const HGET = functionOf(hashCommands, 'hget');
 /** How many elements are looked up together. */
 const ELEMENTS_AT_ONCE = 1_000;
 
@@ -34,16 +37,15 @@ export function* lookUp(
   db: number,
   elements: readonly string[],
   patterns: readonly Buffer[],
-): Steps<Failure | Found> {
+): Steps<Found> {
   const texts = patterns.map((bytes) => bytes.toString('latin1'));
   const values: (string | undefined)[] = [];
   // A transaction begins anew with the keys that it lacks: it should hear of all.
   const size = keys.missing === undefined ? ELEMENTS_AT_ONCE : elements.length;
   for (let at = 0; at < elements.length; at += size) {
     const found = yield* lookUpSome(server, keys, db, elements.slice(at, at + size), texts);
-    if ('code' in found) return found;
     for (const value of found) values.push(value);
-    yield (answer) => answer(undefined);
+    yield;
   }
   return values;
 }
@@ -54,47 +56,35 @@ function* lookUpSome(
   db: number,
   elements: readonly string[],
   texts: readonly string[],
-): Steps<Failure | Found> {
+): Steps<Found> {
   const patterns = texts.map(patternOf);
   const values: (string | undefined)[] = [];
-  const wanted = new Map<Address, { readonly place: number; readonly field: string | undefined }>();
+  const wanted: { readonly address: Address; readonly place: number; readonly field: string | undefined }[] = [];
   for (const element of elements) {
     for (const [at, pattern] of patterns.entries()) {
       if (pattern !== undefined) {
         const address = keys.addressOf(db, Buffer.from(pattern.before + element + pattern.behind, 'latin1'));
-        wanted.set(address, { place: values.length, field: pattern.field });
+        wanted.push({ address, place: values.length, field: pattern.field });
       }
       values.push(texts[at] === ELEMENT_ITSELF ? element : undefined);
     }
   }
-  const inLarge: { readonly place: number; readonly asked: FunctionOfKey }[] = [];
-  const failure = yield* getEach(keys, [...wanted.keys()], (address, object) => {
-    const { place = 0, field } = wanted.get(address) ?? {};
-    const isLarge = object !== undefined && newestKind(object) === LARGE;
-    if (isLarge && field !== undefined) inLarge.push({ place, asked: [address, ['hget', address.key, field]] });
+  const inLarge: typeof wanted = [];
+  const addresses = wanted.map(({ address }) => address);
+  yield* readRows(keys, addresses, (at, object) => {
+    const { address, place, field } = wanted[at];
+    if (object !== undefined && newestKind(object) === LARGE && field !== undefined) inLarge.push(wanted[at]);
     else values[place] = valueIn(server, address, object, field);
     return true;
   });
-  if (failure !== undefined) return failure;
-  const replies = yield* functionSteps(
-    keys,
-    inLarge.map(({ asked }) => asked),
-    2,
-    READ,
-  );
-  for (const [at, reply] of replies.entries()) {
-    if ('code' in reply) return reply;
-    const value = 'error' in reply ? undefined : textIn(reply);
+  const calls = inLarge.map(({ address, field = '' }) => [address, [HGET, field]] as const);
+  for (const [at, reply] of (yield* callAll(keys, calls, 2, SHARED_READ)).entries()) {
+    if (reply instanceof CommandError && reply.failure !== undefined) throw reply;
+    const value = reply instanceof CommandError || isEmptyReply(reply) ? undefined : binaryText(bulkIn(reply));
     server.statistics.countLookup(value !== undefined);
     values[inLarge[at].place] = value;
   }
   return values;
-}
-
-/** Of a string in RESP2. Undefined: it is null. */
-function textIn(reply: Buffer): string | undefined {
-  const start = reply.indexOf('\n') + 1;
-  return start === reply.length ? undefined : reply.toString('latin1', start, reply.length - 2);
 }
 
 /** Undefined: it has no `*`, and so no key. */

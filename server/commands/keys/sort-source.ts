@@ -1,8 +1,8 @@
 /** The elements that `SORT` sorts. */
 
+import type { DataType } from '../../../cluster/collections/data-type.js';
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Keys, LongRead } from '../../../cluster/executor/keys.js';
-import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { WRONG_TYPE } from '../../../cluster/updates/held.js';
 import type { CollectionType } from '../../../cluster/version/collection.js';
@@ -11,14 +11,18 @@ import { LARGE } from '../../../cluster/version/kinds.js';
 import { LIST, type List } from '../../collections/list.js';
 import { type MemberSet, SET } from '../../collections/member-set.js';
 import { SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
-import { ITEMS_A_STEP, mapped } from '../../collections/work.js';
+import { mapped } from '../../collections/work.js';
 import type { Server } from '../../server.js';
-import { type ErrorText, opened, runFunction } from '../on-key.js';
+import { fail } from '../command-error.js';
+import { callFunction, type FunctionCall, functionOf, valuesIn } from '../function-call.js';
+import { opened, readRow } from '../key-access.js';
+import { listCommands } from '../lists/lists.js';
+import type { Steps } from '../program.js';
+import { setCommands } from '../sets/sets.js';
 import { shownType } from '../shown-sibling.js';
-import { type Steps, workStep } from '../steps.js';
+import { sortedSetCommands } from '../sorted-sets/sorted-sets.js';
 
 const READ: LongRead = { isNext: true, isShared: true };
-const [CARRIAGE_RETURN, ZERO] = [13, 48];
 
 export interface Unsorted {
   readonly isSet: boolean;
@@ -27,68 +31,42 @@ export interface Unsorted {
 }
 
 interface Sortable {
-  readonly open: typeof LIST.open | typeof SET.open | typeof SORTED_SET.open;
-  /** Of an open one. */
+  readonly type: DataType;
   elements(collection: unknown): Work<readonly string[]>;
-  /** The command that answers them, without its key. */
-  readonly asking: readonly [name: string, ...rest: string[]];
+  /** The call that replies with the elements. */
+  readonly call: FunctionCall;
 }
 
 const SORTABLE: Partial<Record<CollectionType | 'string', Sortable>> = {
   list: {
-    open: LIST.open,
-    elements: (list) => mapped((list as List).from(0), (value) => value.toString('latin1')),
-    asking: ['lrange', '0', '-1'],
+    type: LIST,
+    elements: (list: List) => mapped(list.from(0), ({ value }) => value.toString('latin1')),
+    call: [functionOf(listCommands, 'lrange'), '0', '-1'],
   },
-  set: { open: SET.open, elements: (set) => mapped((set as MemberSet).names(), (name) => name), asking: ['smembers'] },
+  set: {
+    type: SET,
+    elements: (set: MemberSet) => mapped(set.names(), (name) => name),
+    call: [functionOf(setCommands, 'smembers')],
+  },
   zset: {
-    open: SORTED_SET.open,
-    elements: (set) => mapped((set as SortedSet).from(0), ({ name }) => name),
-    asking: ['zrange', '0', '-1'],
+    type: SORTED_SET,
+    elements: (set: SortedSet) => mapped(set.from(0), ({ name }) => name),
+    call: [functionOf(sortedSetCommands, 'zrange'), '0', '-1'],
   },
 };
 
-type Found = { readonly isSet: boolean; readonly reading: Work<readonly string[]> } | Failure | ErrorText;
-
-/** A large collection is read where it is open, in steps. */
-export function* readUnsorted(server: Server, keys: Keys, address: Address): Steps<Unsorted | Failure | ErrorText> {
-  const found = (yield (answer) => find(server, keys, address, answer)) as Found;
-  return 'reading' in found ? { isSet: found.isSet, elements: yield* workStep(found.reading) } : found;
-}
-
-function find(server: Server, keys: Keys, address: Address, answer: (found: Found) => void): void {
+/** Outside a transaction, a large collection is read at its leader. */
+export function* readUnsorted(server: Server, keys: Keys, address: Address): Steps<Unsorted> {
   const live = keys.openKey(address)?.live;
-  if (live?.type.name !== undefined) {
-    const reading = SORTABLE[live.type.name]?.elements(live.value);
-    answer(reading === undefined ? { error: WRONG_TYPE } : { isSet: live.type.name === 'set', reading });
-    return;
+  const object = live === undefined ? yield* readRow(keys, address) : undefined;
+  const name = live?.type.name ?? shownType(server, address, object);
+  const isSet = name === 'set';
+  if (name === undefined) return { isSet, elements: [] };
+  const { type, elements, call } = SORTABLE[name] ?? fail(WRONG_TYPE);
+  if (object !== undefined && newestKind(object) === LARGE) {
+    const reply = yield* callFunction(keys, address, call, 2, READ);
+    return { isSet, elements: yield* mapped(valuesIn(reply), (value) => value) };
   }
-  keys.get(address, undefined, (_state, failure, object) => {
-    if (failure !== undefined) return answer(failure);
-    const type = shownType(server, address, object);
-    const sortable = SORTABLE[type ?? 'list'];
-    if (sortable === undefined) return answer({ error: WRONG_TYPE });
-    const isSet = type === 'set';
-    if (type === undefined || object === undefined || newestKind(object) !== LARGE) {
-      const collection = opened<unknown>(server, address, object && Buffer.from(object), sortable);
-      return answer({ isSet, reading: sortable.elements(collection) });
-    }
-    const [name, ...rest] = sortable.asking;
-    runFunction(keys, address, [name, address.key, ...rest], 2, READ, (reply) =>
-      answer(Buffer.isBuffer(reply) ? { isSet, reading: textsIn(reply) } : reply),
-    );
-  });
-}
-
-/** The items of an array of strings in RESP2. */
-function* textsIn(reply: Buffer): Work<readonly string[]> {
-  const texts: string[] = [];
-  for (let at = reply.indexOf(CARRIAGE_RETURN) + 2; at < reply.length; ) {
-    let length = 0;
-    while (reply[++at] !== CARRIAGE_RETURN) length = 10 * length + reply[at] - ZERO;
-    texts.push(reply.toString('latin1', at + 2, at + 2 + length));
-    at += length + 4;
-    if (texts.length % ITEMS_A_STEP === 0) yield;
-  }
-  return texts;
+  const collection = live?.value ?? opened(server, address, object && Buffer.from(object), type);
+  return { isSet, elements: yield* elements(collection) };
 }

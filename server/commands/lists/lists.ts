@@ -1,9 +1,11 @@
 /** Commands that read a list, or change it anywhere. */
+
+import { hasSameBytes } from '../../../cluster/short-bytes.js';
 import { LIST } from '../../collections/list.js';
 import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { type IndexRange, itemRange } from '../strings/index-range.js';
 import { positionCommand } from './positions.js';
@@ -81,8 +83,8 @@ export const listCommands: readonly CommandRow[] = [
     check: (args) => (['BEFORE', 'AFTER'].includes(keyword(args[2])) ? undefined : SYNTAX_ERROR),
     *run(list, { args, out }) {
       let index = 0;
-      for (const value of list.from(0)) {
-        if (value.equals(args[3])) break;
+      for (const { value } of list.from(0)) {
+        if (hasSameBytes(value, args[3])) break;
         if (++index % ITEMS_A_STEP === 0) yield;
       }
       const isFound = index < list.size;
@@ -103,8 +105,8 @@ export const listCommands: readonly CommandRow[] = [
       const found: number[] = [];
       let index = isBack ? list.size - 1 : 0;
       let compared = 0;
-      for (const value of list.from(index, isBack)) {
-        if (value.equals(args[3])) found.push(index);
+      for (const { value } of list.from(index, isBack)) {
+        if (hasSameBytes(value, args[3])) found.push(index);
         if (found.length === most) break;
         index += isBack ? -1 : 1;
         if (++compared % ITEMS_A_STEP === 0) yield;

@@ -1,17 +1,17 @@
 /** `LMOVE`, `RPOPLPUSH`, and the same for those who wait: one step, whatever others do with the two lists meanwhile. */
 import type { Keys } from '../../../cluster/executor/keys.js';
-import { ofPart } from '../../../cluster/quorum/outcome.js';
+import { namedFunction } from '../../collections/key-function.js';
 import type { KeyFunction } from '../../collections/key-type.js';
 import { LIST, type List } from '../../collections/list.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
-import { refusesKey } from '../arguments/key-argument.js';
+import { checkKey } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
-import { type Attempt, type Attempted, attemptOnce } from '../attempt.js';
+import { type Attempt, attemptOnce, ignoreIfWaiting } from '../attempt.js';
 import { attemptOrWait, keptCall, timeoutOf } from '../blocking.js';
-import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
-import { SYNTAX_ERROR } from '../errors.js';
-import { countStep, functionStep } from '../on-key.js';
-import type { Steps } from '../steps.js';
+import type { Call, CommandRow, Handler } from '../command.js';
+import { CommandError, caught, fail, SYNTAX_ERROR } from '../command-error.js';
+import { bulkIn, callNow, isEmptyReply } from '../function-call.js';
+import { writeReply } from '../reply.js';
+import { POPS, PUSHES } from './push-and-pop.js';
 
 /** The ends of a list. */
 export const ENDS = ['LEFT', 'RIGHT'] as const;
@@ -25,59 +25,40 @@ function endOf(argument: Buffer | undefined): End | undefined {
 /** What moves an element from one end of `args[1]` to one of `args[2]`. */
 function moving({ connection, args }: Call, from: End, to: End): Attempt {
   const [source, target] = [connection.addressOf(args[1]), connection.addressOf(args[2])];
-  const [sourceKey, targetKey] = [args[1], args[2]];
-  const isSame = sourceKey.equals(targetKey);
-  function* steps(within: Keys, isWaiting: boolean): Steps<Attempted> {
-    const held = yield* countStep(within, source, ['llen', sourceKey]);
-    if ('error' in held && isWaiting) return undefined;
-    if ('error' in held || 'code' in held) return held;
-    if (held.count === 0) return undefined;
-    const other = yield* countStep(within, target, ['llen', targetKey]);
-    if ('error' in other || 'code' in other) return other;
-    const popped = yield* functionStep(within, source, [from === 'LEFT' ? 'lpop' : 'rpop', sourceKey]);
-    if (!Buffer.isBuffer(popped)) return popped;
-    const value = popped.subarray(popped.indexOf('\n') + 1, -2);
-    const pushed = yield* functionStep(within, target, [to === 'LEFT' ? 'lpush' : 'rpush', targetKey, value]);
-    if (Buffer.isBuffer(pushed)) return popped;
-    // Without a transaction the element has left its list.
-    return 'code' in pushed && within.missing === undefined ? ofPart(pushed) : pushed;
-  }
-  function* turned(within: Keys, isWaiting: boolean): Steps<Attempted> {
-    const value = yield* functionStep(within, source, ['lmove', sourceKey, targetKey, from, to]);
-    if (!Buffer.isBuffer(value)) return isWaiting && 'error' in value ? undefined : value;
-    return value.equals(NOTHING) ? undefined : value;
-  }
-  return { addresses: [source, target], steps: isSame ? turned : steps };
+  const isSame = source.key === target.key;
+  const run = (tx: Keys, isWaiting: boolean): Buffer | undefined => {
+    const popped = caught(() => callNow(tx, source, isSame ? [ROTATE, args[2], from, to] : [POPS[from]]));
+    if (popped instanceof CommandError) return ignoreIfWaiting(popped, isWaiting);
+    if (isEmptyReply(popped)) return undefined;
+    // If the target rejects the element, the attempt is rolled back.
+    if (!isSame) callNow(tx, target, [PUSHES[to], bulkIn(popped)]);
+    return popped;
+  };
+  return { addresses: [source, target], run };
 }
-
-const NOTHING = Buffer.from('$-1\r\n');
 
 /** Moves an element within one list. So the list keeps its time to live, also if it has only this one. */
 const turn: KeyFunction<List> = {
   type: LIST,
   run(list, { args, out }) {
     const value = list.pop(endOf(args[3]) === 'LEFT');
-    if (value === undefined) {
-      out.nullBulk();
-    } else {
-      list.push([value], endOf(args[4]) === 'LEFT');
-      out.bulk(value);
-    }
+    if (value !== undefined) list.push([value], endOf(args[4]) === 'LEFT');
+    writeReply(out, value);
     return undefined;
   },
 };
+const ROTATE = namedFunction('lmove', turn);
 
 /** `timeout`: how long to wait, as the client has sent it. Undefined: it does not wait. */
 function move(given: Call, from: End | undefined, to: End | undefined, timeout?: Buffer) {
   const call = timeout === undefined ? given : keptCall(given);
-  if (from === undefined || to === undefined) return refuse(call.server, call.slot, SYNTAX_ERROR);
+  if (from === undefined || to === undefined) fail(SYNTAX_ERROR);
   const timeoutMs = timeout && timeoutOf(timeout);
-  if (typeof timeoutMs === 'string') return refuse(call.server, call.slot, timeoutMs);
-  if (refusesKey(call, call.args[1]) || refusesKey(call, call.args[2])) return;
-  const answerNothing = (out: ReplyBuffer): void => out.nullBulk();
+  checkKey(call, call.args[1]);
+  checkKey(call, call.args[2]);
   const attempt = (): Attempt => moving(call, from, to);
-  if (timeoutMs === undefined) attemptOnce(call, attempt(), answerNothing);
-  else attemptOrWait(call, { type: 'list', timeoutMs, attempt, answerNothing });
+  if (timeoutMs === undefined) attemptOnce(call, attempt(), undefined);
+  else attemptOrWait(call, { type: 'list', timeoutMs, attempt, emptyReply: undefined });
 }
 
 const lmove: Handler = (call) => move(call, endOf(call.args[3]), endOf(call.args[4]));

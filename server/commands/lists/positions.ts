@@ -6,7 +6,7 @@ import { LIST, type List } from '../../collections/list.js';
 import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
 
 const ZERO_RANK =
@@ -56,7 +56,7 @@ function* search(list: List, { rank, isBack, count, most }: Search, wanted: Buff
   const enough = count === 0 ? Number.POSITIVE_INFINITY : (count ?? 1);
   let matches = 0;
   let compared = 0;
-  for (const value of list.from(isBack ? list.size - 1 : 0, isBack)) {
+  for (const { value } of list.from(isBack ? list.size - 1 : 0, isBack)) {
     if (value.equals(wanted) && ++matches >= rank) found.push(isBack ? list.size - 1 - compared : compared);
     compared++;
     if (found.length === enough || compared === most) break;

@@ -5,7 +5,8 @@ import type { KeyCall } from '../../collections/key-type.js';
 import { LIST, type List } from '../../collections/list.js';
 import { parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { wrongArity } from '../errors.js';
+import { wrongArity } from '../command-error.js';
+import { functionOf } from '../function-call.js';
 import { onKey } from '../on-key.js';
 
 const NOT_POSITIVE = 'ERR value is out of range, must be positive';
@@ -61,3 +62,7 @@ export const pushAndPopCommands: readonly CommandRow[] = [
   popping('lpop', true, 'Remove the first values of a list and return them'),
   popping('rpop', false, 'Remove the last values of a list and return them'),
 ];
+
+/** The functions for each end, which commands on several keys call. */
+export const PUSHES = { LEFT: functionOf(pushAndPopCommands, 'lpush'), RIGHT: functionOf(pushAndPopCommands, 'rpush') };
+export const POPS = { LEFT: functionOf(pushAndPopCommands, 'lpop'), RIGHT: functionOf(pushAndPopCommands, 'rpop') };

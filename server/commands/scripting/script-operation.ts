@@ -48,7 +48,7 @@ export class ScriptOperation {
   readonly #expected: Expected;
   readonly #record: ScriptRecord;
   /** Of the keys that it was expected to use without naming them. */
-  #unused: Set<string>;
+  #unused: Set<string> | undefined;
   #isTooOld = false;
 
   constructor(server: Server, connection: ClientConnection, asked: AskedScript) {
@@ -61,7 +61,7 @@ export class ScriptOperation {
     const named = wanted.map(({ address }) => address.key);
     this.#expected = usualKeys.expect(nameOf(script), named, args);
     const { names } = this.#expected;
-    this.#unused = new Set(names);
+    if (names.length > 0) this.#unused = new Set(names);
     for (const name of names)
       wanted.push({ address: own.usualAddressOf(db, bytesOfText(name)), reads: true, isGuess: true });
     const { strict } = server.node;
@@ -87,7 +87,7 @@ export class ScriptOperation {
     }
     const [server, connection] = [this.#server, this.#connection];
     const { script, keys, args, command, isReadonly, writesAnyway } = this.#asked;
-    const uses = (key: Buffer): boolean => this.#unused.size > 0 && this.#unused.delete(binaryText(key));
+    const uses = this.#unused && ((key: Buffer) => this.#unused?.delete(binaryText(key)));
     const rights = { isReadonly, writesAnyway, outbox: this.outbox, uses, record: this.#record };
     runner.run({
       script,
@@ -110,7 +110,7 @@ export class ScriptOperation {
 
   /** Returns the error that takes the place of `reply` and `outbox`, if there is one. `by`: the command that has asked for it. */
   ended(failure: Failure | undefined, by: Command | undefined): string | undefined {
-    this.#expected.ended((key) => !this.#unused.has(key));
+    this.#expected.ended((key) => this.#unused?.has(key) !== true);
     if (failure !== undefined) return failureText(failure);
     if (this.#isTooOld) return TOO_OLD;
     this.#record.ended(by, this.reply);
@@ -118,9 +118,10 @@ export class ScriptOperation {
   }
 
   #begin(): void {
-    this.outbox.length = 0;
+    if (this.outbox.length > 0) this.outbox.length = 0;
     this.#record.begin();
-    if (this.#unused.size < this.#expected.names.length) this.#unused = new Set(this.#expected.names);
+    if (this.#unused !== undefined && this.#unused.size < this.#expected.names.length)
+      this.#unused = new Set(this.#expected.names);
     this.reply.clear();
   }
 }

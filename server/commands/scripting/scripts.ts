@@ -6,7 +6,7 @@ import { sha1 } from '../../scripting/host-functions.js';
 import type { Script } from '../../scripting/script-host.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from '../command.js';
-import { NOT_AN_INTEGER } from '../errors.js';
+import { NOT_AN_INTEGER } from '../command-error.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { keyCount, killLong, runScript } from './run-script.js';
 import { READ_KEYS, SCRIPT_KEYS, UNTOLD } from './script-keys.js';

@@ -8,7 +8,7 @@ import { eachOf } from '../../collections/work.js';
 import { readDraw } from '../arguments/draw-arguments.js';
 import { parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { writeMembers } from './write-members.js';
 

@@ -1,15 +1,20 @@
 /** Commands that give members their scores, or remove them by name. */
+
+import { textOf } from '../../../cluster/short-bytes.js';
 import { type Member, SORTED_SET } from '../../collections/sorted-set.js';
 import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
 import { NOT_A_FLOAT, parseDouble } from '../arguments/double.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { onMembers } from './on-members.js';
 
 const NOT_A_NUMBER = 'ERR resulting score is not a number (NaN)';
 const OPTIONS: ReadonlySet<string> = new Set(['NX', 'XX', 'GT', 'LT', 'CH', 'INCR']);
+const NO_OPTIONS: ReadonlySet<string> = new Set();
+const ONLY_INCR: ReadonlySet<string> = new Set(['INCR']);
+const LETTER_A = 65;
 const COST = 'O(log(N)) for each member, where N is the number of members in the sorted set.';
 
 export interface Adding {
@@ -18,13 +23,14 @@ export interface Adding {
 }
 
 function readAdding(args: readonly Buffer[], isIncrement = false): string | Adding {
-  const options = new Set<string>(isIncrement ? ['INCR'] : []);
+  let options = isIncrement ? ONLY_INCR : NO_OPTIONS;
   let at = 2;
-  for (; at < args.length && OPTIONS.has(keyword(args[at])); at++) options.add(keyword(args[at]));
+  for (; at < args.length && args[at][0] >= LETTER_A && OPTIONS.has(keyword(args[at])); at++)
+    options = new Set(options).add(keyword(args[at]));
   const words = args.length - at;
   if (words === 0 || words % 2 !== 0) return SYNTAX_ERROR;
   if (options.has('NX') && options.has('XX')) return 'ERR XX and NX options at the same time are not compatible';
-  if (['GT', 'LT', 'NX'].filter((option) => options.has(option)).length > 1) {
+  if (options.size > 1 && ['GT', 'LT', 'NX'].filter((option) => options.has(option)).length > 1) {
     return 'ERR GT, LT, and/or NX options at the same time are not compatible';
   }
   if (options.has('INCR') && words > 2) return 'ERR INCR option supports a single increment-element pair';
@@ -32,7 +38,7 @@ function readAdding(args: readonly Buffer[], isIncrement = false): string | Addi
   for (; at < args.length; at += 2) {
     const score = parseDouble(args[at] as Buffer);
     if (score === undefined) return NOT_A_FLOAT;
-    members.push({ name: (args[at + 1] as Buffer).toString('latin1'), score });
+    members.push({ name: textOf(args[at + 1]), score });
   }
   return { options, members };
 }
@@ -57,7 +63,8 @@ export function addingRow(
     read,
     *run(members, { out }, { options, members: given }) {
       let [added, changed, last] = [0, 0, undefined as number | undefined];
-      for (const [at, { name, score }] of given.entries()) {
+      for (let at = 0; at < given.length; at++) {
+        const { name, score } = given[at];
         if (at % ITEMS_A_STEP === ITEMS_A_STEP - 1) yield;
         const held = members.score(name);
         last = newScore(held, score, options);

@@ -1,50 +1,27 @@
 /** Commands that combine several sorted sets, or plain sets. Each is one step. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import type { Keys } from '../../../cluster/executor/keys.js';
-import type { Failure } from '../../../cluster/failure.js';
 import type { KeySpec } from '../../catalogue/described-command.js';
 import { type MemberSet, SET } from '../../collections/member-set.js';
 import { sorted } from '../../collections/sorted.js';
 import { inOrderOfScores, type Member, SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
 import { parseDouble } from '../arguments/double.js';
-import { refusesKeys } from '../arguments/key-argument.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
-import { type CommandRow, type Handler, refuse } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import { replyStep } from '../long-reply.js';
-import type { Readable } from '../on-key.js';
-import { openSources, type Walks } from '../sets/sources.js';
-import { inOneStep, type Steps, workStep } from '../steps.js';
+import { checkKeys, keyAt, keysAt } from '../arguments/key-argument.js';
+import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
+import type { CommandRow, Handler } from '../command.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { largeReply, runAtomically } from '../program.js';
+import { AS_SCORED, replaceKey } from '../replace-key.js';
+import { namesOf, openSources, type Walks } from '../sets/sources.js';
 import { AGGREGATES, type Aggregate, difference, intersection, type Scores, type Source, union } from './algebra.js';
-import { storeStep } from './storing.js';
 import { writeMembers } from './write-members.js';
 
-/** Redis takes plain sets for sorted ones. */
-const SCORES: Readable<Scores> = {
-  open(held, writing) {
-    const members = SET.open(held, writing);
-    if (members !== undefined) return ofSet(members);
-    const sorted = SORTED_SET.open(held, writing);
-    return sorted && ofSorted(sorted);
-  },
-  see(collection, type) {
-    if (type === 'set') return ofSet(collection as MemberSet);
-    return type === 'zset' ? ofSorted(collection as SortedSet) : undefined;
-  },
-};
-
-function ofSet(members: MemberSet): Scores {
-  return { size: members.size, names: () => members.names(), score: (name) => (members.has(name) ? 1 : undefined) };
-}
-
-/** To put its members in order takes longer than all else. */
-function ofSorted(sorted: SortedSet): Scores {
-  return { size: sorted.size, names: () => sorted.byName.names(), score: (name) => sorted.score(name) };
-}
-
-function counted({ size, names, score }: Scores): Scores {
-  return { size, names, score: (name) => (score(name) === undefined ? undefined : 1) };
+/** Redis takes plain sets for sorted ones whose scores are 1. With `counts`, all scores are 1. */
+function scoresOf(members: MemberSet | SortedSet, counts: boolean): Scores {
+  const common = { size: members.size, names: () => namesOf(members) };
+  if (!('score' in members)) return { ...common, score: (name) => (members.has(name) ? 1 : undefined) };
+  if (counts) return { ...common, score: (name) => (members.score(name) === undefined ? undefined : 1) };
+  return { ...common, score: (name) => members.score(name) };
 }
 
 interface Combine {
@@ -65,7 +42,7 @@ interface Options {
 }
 
 /** Reads what stands behind `keys` keys. */
-function readOptions(words: readonly Buffer[], keys: number, isDifference: boolean, ending: Ending): string | Options {
+function readOptions(words: readonly Buffer[], keys: number, isDifference: boolean, ending: Ending): Options {
   const combines = !isDifference && ending !== 'counted';
   let weights: readonly number[] = [];
   let aggregate = AGGREGATES.SUM as Aggregate;
@@ -78,21 +55,21 @@ function readOptions(words: readonly Buffer[], keys: number, isDifference: boole
     if (word === 'WEIGHTS' && combines && left >= keys) {
       const given = words.slice(at + 1, at + 1 + keys).map((weight) => parseDouble(weight));
       weights = given.filter((weight) => weight !== undefined);
-      if (weights.length < keys) return 'ERR weight value is not a float';
+      if (weights.length < keys) fail('ERR weight value is not a float');
       at += keys;
     } else if (word === 'AGGREGATE' && combines && left >= 1) {
       const chosen = AGGREGATES[keyword(words[++at])];
       counts = keyword(words[at]) === 'COUNT';
-      if (chosen === undefined) return SYNTAX_ERROR;
+      if (chosen === undefined) fail(SYNTAX_ERROR);
       aggregate = chosen;
     } else if (word === 'WITHSCORES' && ending === 'shown') {
       showsScores = true;
     } else if (word === 'LIMIT' && ending === 'counted' && left >= 1) {
       const limit = parseInt64(words[++at] as Buffer) ?? -1n;
-      if (limit < 0n) return "ERR LIMIT can't be negative";
+      if (limit < 0n) fail("ERR LIMIT can't be negative");
       countMax = limit === 0n ? Number.POSITIVE_INFINITY : Number(limit);
     } else {
-      return SYNTAX_ERROR;
+      fail(SYNTAX_ERROR);
     }
   }
   return { weights, aggregate, counts, showsScores, countMax };
@@ -100,43 +77,31 @@ function readOptions(words: readonly Buffer[], keys: number, isDifference: boole
 
 function combined(combine: Combine, ending: Ending): Handler {
   return (call) => {
-    const { server, slot, connection, args } = call;
+    const { server, args } = call;
     const countAt = ending === 'stored' ? 2 : 1;
-    const count = parseInt64(args[countAt] as Buffer);
-    if (count === undefined) return refuse(server, slot, NOT_AN_INTEGER);
+    const count = integerOf(args[countAt] as Buffer);
     if (count < 1n) {
       const name = keyword(args[0]).toLowerCase();
-      return refuse(server, slot, `ERR at least 1 input key is needed for '${name}' command`);
+      fail(`ERR at least 1 input key is needed for '${name}' command`);
     }
     const [keys, from] = [Number(count), countAt + 1];
-    if (keys > args.length - from) return refuse(server, slot, SYNTAX_ERROR);
-    if (refusesKeys(call, 1)) return;
-    const options = readOptions(args.slice(from + keys), keys, combine === APART, ending);
-    const sources = args.slice(from, from + keys).map((key) => connection.addressOf(key));
-    const target = ending === 'stored' ? connection.addressOf(args[1]) : undefined;
-    let reply: (() => void) | undefined;
-    function* steps(within: Keys): Steps<number | string | Failure> {
-      const read = yield* openSources(server, within, sources, SCORES, combine.walks);
-      if (!Array.isArray(read)) return read;
+    if (keys > args.length - from) fail(SYNTAX_ERROR);
+    checkKeys(call, 1);
+    const sources = keysAt(call, from, from + keys);
+    const target = ending === 'stored' ? keyAt(call, 1) : undefined;
+    runAtomically(call, target ? [target, ...sources] : sources, function* (within) {
+      const sets = yield* openSources<MemberSet | SortedSet>(server, within, sources, [SET, SORTED_SET], combine.walks);
       // Redis looks at the keys before it looks at the options.
-      if (typeof options === 'string') return options;
-      const given = read.map((scores, index) => ({
-        scores: options.counts ? counted(scores) : scores,
-        weight: options.weights[index] ?? 1,
+      const options = readOptions(args.slice(from + keys), keys, combine === APART, ending);
+      const given = sets.map((set, at) => ({
+        scores: scoresOf(set, options.counts),
+        weight: options.weights[at] ?? 1,
       }));
-      const found = yield* workStep(combine.of(given, options));
-      if (ending === 'shown') {
-        const members = yield* workStep(sorted(found, inOrderOfScores));
-        reply = yield* replyStep(slot, members.length, (out) => writeMembers(out, members, options.showsScores));
-      }
-      return target === undefined ? found.length : yield* storeStep(within, target, found);
-    }
-    const wanted = [...(target === undefined ? [] : [target]), ...sources].map((address) => ({ address, reads: true }));
-    inOneStep(call, wanted, steps, (result) => {
-      if (typeof result === 'string') return result;
-      if (reply === undefined) slot.out.integer(result);
-      else reply();
-      return undefined;
+      const found = yield* combine.of(given, options);
+      if (target !== undefined) return yield* replaceKey(within, target, AS_SCORED, found);
+      if (ending === 'counted') return found.length;
+      const members = yield* sorted(found, inOrderOfScores);
+      return yield* largeReply(call, members.length, (out) => writeMembers(out, members, options.showsScores));
     });
   };
 }

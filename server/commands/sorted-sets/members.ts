@@ -5,7 +5,7 @@ import { doubleText } from '../../resp/number-text.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR, wrongArity } from '../errors.js';
+import { SYNTAX_ERROR, wrongArity } from '../command-error.js';
 import { onKey } from '../on-key.js';
 
 /** As `zset-max-listpack-entries` of Redis. */

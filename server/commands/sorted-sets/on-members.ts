@@ -2,7 +2,7 @@
 import type { KeyCall, KeyFunction } from '../../collections/key-type.js';
 import { SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
 import type { CommandRow } from '../command.js';
-import { onKey } from '../on-key.js';
+import { onKey, parsingOnce } from '../on-key.js';
 
 interface MembersRow<Wish> extends Omit<CommandRow, 'run'> {
   /** What the arguments ask for, or the text of an error. Redis reads them before it looks at the key. */
@@ -12,7 +12,8 @@ interface MembersRow<Wish> extends Omit<CommandRow, 'run'> {
 }
 
 /** As `onKey`, for commands that have to read their arguments. */
-export function onMembers<Wish>({ read, run, ...row }: MembersRow<Wish>): CommandRow {
+export function onMembers<Wish>({ read: parse, run, ...row }: MembersRow<Wish>): CommandRow {
+  const read = parsingOnce(parse);
   return onKey(SORTED_SET, {
     ...row,
     check(args) {

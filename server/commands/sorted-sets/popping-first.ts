@@ -1,23 +1,28 @@
 /** `ZMPOP`, `BZPOPMIN`, `BZPOPMAX` and `BZMPOP`: members of the first of several sorted sets that has some. It is one step. */
-import { readMultiplePop } from '../arguments/multiple-pop.js';
-import type { CommandRow } from '../command.js';
-import { popping, poppingMany, withKey } from '../pop-first.js';
-import { POPPING_COST, popPairs } from './popping.js';
 
+import { namedFunction } from '../../collections/key-function.js';
+import type { CommandRow } from '../command.js';
+import { type FunctionCall, functionOf } from '../function-call.js';
+import { popping, poppingMany, withKey } from '../pop-first.js';
+import { addingCommands } from './adding.js';
+import { POPPING_COST, popPairs, poppingCommands } from './popping.js';
+
+const ZADD = functionOf(addingCommands, 'zadd');
+const ZMPOP = namedFunction('zmpop', popPairs);
 const EACH_KEY = 'O(log(N)) with N being the number of elements in the sorted set.';
 
 /** `popped` has each member before its score. */
-function undo(key: Buffer, popped: readonly Buffer[]): (Buffer | string)[] {
-  const pairs = popped.flatMap((score, at) => (at % 2 === 0 ? [] : [score, popped[at - 1] as Buffer]));
+function undo(popped: readonly string[]): FunctionCall {
+  const pairs = popped.flatMap((score, at) => (at % 2 === 0 ? [] : [score, popped[at - 1]]));
   // A newer score stays.
-  return ['zadd', key, 'NX', ...pairs];
+  return [ZADD, 'NX', ...pairs];
 }
 
 const many = poppingMany({
   type: 'zset',
   undo: () => undo,
-  read: (args, at) => readMultiplePop(args, at, ['MIN', 'MAX'] as const),
-  command: (key, { end, count }) => ['zmpop', key, end, String(count)],
+  ends: ['MIN', 'MAX'],
+  command: ({ end, count }) => [ZMPOP, end, String(count)],
 });
 
 /** How long an array of two begins. */
@@ -47,13 +52,13 @@ export const poppingFirstCommands: readonly CommandRow[] = [
     name: 'bzpopmin',
     complexity: EACH_KEY,
     summary: 'Remove the member with the lowest score from the first sorted set that has one. Waits until there is one',
-    run: popping({ type: 'zset', command: (key) => ['zpopmin', key], reply: withMember, undo }),
+    run: popping({ type: 'zset', command: [functionOf(poppingCommands, 'zpopmin')], reply: withMember, undo }),
   },
   {
     name: 'bzpopmax',
     complexity: EACH_KEY,
     summary:
       'Remove the member with the highest score from the first sorted set that has one. Waits until there is one',
-    run: popping({ type: 'zset', command: (key) => ['zpopmax', key], reply: withMember, undo }),
+    run: popping({ type: 'zset', command: [functionOf(poppingCommands, 'zpopmax')], reply: withMember, undo }),
   },
 ];

@@ -5,7 +5,7 @@ import type { KeyFunction } from '../../collections/key-type.js';
 import { type Member, SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
 import { onMembers } from './on-members.js';
 import { writeMembers } from './write-members.js';
 

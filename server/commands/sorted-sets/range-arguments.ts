@@ -2,7 +2,7 @@
 import type { SortedSet } from '../../collections/sorted-set.js';
 import { parseBound } from '../arguments/double.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { type Bounds, type Limit, NO_LIMIT, type Section, sectionOfRanks, sectionWithin } from './sections.js';
 
 const OPEN = 40; // (

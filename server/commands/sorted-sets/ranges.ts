@@ -19,7 +19,8 @@ function rangeRow(row: Named, form: RangeForm): CommandRow {
     complexity: `${COST} returned.`,
     read: (args) => readRange(args, form),
     *run(members, { out }, { section, showsScores }) {
-      yield* writeMembers(out, yield* membersOf(members, section(members)), showsScores);
+      if (members.size === 0) out.array(0);
+      else yield* writeMembers(out, yield* membersOf(members, section(members)), showsScores);
       return undefined;
     },
   });

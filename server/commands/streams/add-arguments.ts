@@ -6,7 +6,7 @@ import type { Insertion } from '../../collections/producers.js';
 import { INVALID_ID, LOWEST_ID, parseId, parseOpenId } from '../../collections/stream-id.js';
 import type { Trim, Unacknowledged } from '../../collections/stream-trim.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from '../errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from '../command-error.js';
 
 const TWO_STRATEGIES = 'ERR syntax error, MAXLEN and MINID options at the same time are not compatible';
 const LIMIT_ALONE = 'ERR syntax error, LIMIT cannot be used without specifying a trimming strategy';
@@ -44,19 +44,19 @@ interface Adding {
 }
 
 interface Options {
-  to?: Trim['to'];
+  to: Trim['to'] | undefined;
   isRough: boolean;
-  limit?: number;
-  unacknowledged?: Unacknowledged;
+  limit: number | undefined;
+  unacknowledged: Unacknowledged | undefined;
 }
 
 /** Reads `key [NOMKSTREAM] [IDMPAUTO producer | IDMP producer name] [trimming] id field value …`, or returns the text of an error. */
 export function readAdding(args: readonly Buffer[]): Adding | string {
-  const options: Options = { isRough: false };
+  const options: Options = { to: undefined, isRough: false, limit: undefined, unacknowledged: undefined };
   let ifThere = false;
   let named: readonly Buffer[] | undefined;
   let at = 2;
-  for (; at < args.length; at++) {
+  for (; at < args.length && args[at].length > 1; at++) {
     const end = readOption(args, at, options);
     if (typeof end === 'string') return end;
     if (end !== undefined) at = end;
@@ -117,7 +117,7 @@ function digestOf(parts: readonly Buffer[]): Buffer {
 
 /** Reads `key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED]`, or returns the text of an error. */
 export function readTrimming(args: readonly Buffer[]): Trim | string {
-  const options: Options = { isRough: false };
+  const options: Options = { to: undefined, isRough: false, limit: undefined, unacknowledged: undefined };
   for (let at = 2; at < args.length; at++) {
     const end = readOption(args, at, options);
     if (end === undefined) return SYNTAX_ERROR;

@@ -9,7 +9,7 @@ import { entryId } from '../../collections/stream-parts.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { writeEntry } from './entry-replies.js';
 import { noGroup } from './pending.js';

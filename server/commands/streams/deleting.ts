@@ -5,7 +5,7 @@ import { INVALID_ID } from '../../collections/stream-id.js';
 import type { Unacknowledged } from '../../collections/stream-trim.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { UNACKNOWLEDGED } from './add-arguments.js';
 import { parseIds } from './id-arguments.js';

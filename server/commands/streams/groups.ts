@@ -1,12 +1,13 @@
 /** `XGROUP`: makes and removes groups and consumers. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
+import { namedFunction } from '../../collections/key-function.js';
 import type { KeyCall, KeyFunction } from '../../collections/key-type.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import { HIGHEST_ID, INVALID_ID, LOWEST_ID, parseId } from '../../collections/stream-id.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type CommandRow, runSubcommand } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { HELP_ROW, subcommandFault } from '../subcommand-help.js';
 import { onSubkey } from './on-subkey.js';
 
@@ -124,6 +125,7 @@ const onGroup: KeyFunction<Stream> = {
     return RUNS.get(name?.toLowerCase() ?? '')?.(stream, group ?? '', asked);
   },
 };
+const XGROUP = namedFunction('xgroup', onGroup);
 
 export const groupCommands: readonly CommandRow[] = [
   {
@@ -132,17 +134,17 @@ export const groupCommands: readonly CommandRow[] = [
     summary: 'Groups of consumers, which share the entries of a stream',
     onKey: onGroup,
     subcommands: [
-      { name: 'create', summary: 'Make a group that begins behind an id', run: onSubkey(checkOptions(true)) },
-      { name: 'createconsumer', summary: 'Make a consumer', run: onSubkey() },
-      { name: 'delconsumer', summary: 'Remove a consumer, and what it has not acknowledged', run: onSubkey() },
+      { name: 'create', summary: 'Make a group that begins behind an id', run: onSubkey(XGROUP, checkOptions(true)) },
+      { name: 'createconsumer', summary: 'Make a consumer', run: onSubkey(XGROUP) },
+      { name: 'delconsumer', summary: 'Remove a consumer, and what it has not acknowledged', run: onSubkey(XGROUP) },
       {
         name: 'destroy',
         complexity: "O(N) where N is the number of entries in the group's pending entries list (PEL).",
         summary: 'Remove a group',
-        run: onSubkey(),
+        run: onSubkey(XGROUP),
       },
       HELP_ROW,
-      { name: 'setid', summary: 'Let a group go on behind another id', run: onSubkey(checkOptions(false)) },
+      { name: 'setid', summary: 'Let a group go on behind another id', run: onSubkey(XGROUP, checkOptions(false)) },
     ],
     run: runSubcommand,
   },

@@ -1,4 +1,6 @@
 /** `XINFO`: what is known of a stream, its groups and their consumers. */
+
+import { namedFunction } from '../../collections/key-function.js';
 import type { KeyCall, KeyFunction } from '../../collections/key-type.js';
 import { type Consumer, deliveries, type Pending } from '../../collections/pending-entry.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
@@ -8,7 +10,7 @@ import { lagOf } from '../../collections/stream-lag.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type CommandRow, runSubcommand } from '../command.js';
-import { NOT_AN_INTEGER } from '../errors.js';
+import { NOT_AN_INTEGER } from '../command-error.js';
 import { HELP_ROW, subcommandFault } from '../subcommand-help.js';
 import { firstOf, writeEntries, writeEntry } from './entry-replies.js';
 import { onSubkey } from './on-subkey.js';
@@ -170,6 +172,7 @@ const aboutStream: KeyFunction<Stream> = {
     return RUNS.get(asked.args[2].toString('latin1').toLowerCase())?.(stream, asked);
   },
 };
+const XINFO = namedFunction('xinfo', aboutStream);
 
 export const streamInfoCommands: readonly CommandRow[] = [
   {
@@ -178,10 +181,10 @@ export const streamInfoCommands: readonly CommandRow[] = [
     summary: 'What is known of a stream',
     onKey: aboutStream,
     subcommands: [
-      { name: 'consumers', summary: 'Tells the consumers of a group', run: onSubkey() },
-      { name: 'groups', summary: 'Tells the groups of a stream', run: onSubkey() },
+      { name: 'consumers', summary: 'Tells the consumers of a group', run: onSubkey(XINFO) },
+      { name: 'groups', summary: 'Tells the groups of a stream', run: onSubkey(XINFO) },
       HELP_ROW,
-      { name: 'stream', summary: 'Tells how long a stream is, its last id and more', run: onSubkey() },
+      { name: 'stream', summary: 'Tells how long a stream is, its last id and more', run: onSubkey(XINFO) },
     ],
     run: runSubcommand,
   },

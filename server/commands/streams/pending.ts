@@ -6,7 +6,7 @@ import type { Group } from '../../collections/stream-group.js';
 import { INVALID_ID, idText, parseBound } from '../../collections/stream-id.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { parseIds } from './id-arguments.js';
 

@@ -4,7 +4,7 @@ import { STREAM, type Stream } from '../../collections/stream.js';
 import { INVALID_ID, parseId } from '../../collections/stream-id.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
 
 const NO_SUCH_KEY = 'ERR no such key';

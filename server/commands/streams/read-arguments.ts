@@ -1,6 +1,6 @@
 /** The arguments of `XREAD` and `XREADGROUP`. */
-import { keyword, parseInt64 } from '../arguments/words.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { integerOf, keyword } from '../arguments/words.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
 
 const UNBALANCED = "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.";
 /** How many words follow an option. */
@@ -42,8 +42,7 @@ export function streamPositions(args: readonly Buffer[]): readonly number[] {
   return [];
 }
 
-/** Returns the text of an error for words that do not fit. */
-export function readReading(args: readonly Buffer[], isGroup: boolean, isScript: boolean): Reading | string {
+export function readReading(args: readonly Buffer[], isGroup: boolean, isScript: boolean): Reading {
   let count = 0;
   let timeoutMs: number | undefined;
   let group: Reading['group'];
@@ -54,24 +53,21 @@ export function readReading(args: readonly Buffer[], isGroup: boolean, isScript:
     const word = keyword(args[at]);
     const more = args.length - at - 1;
     if (word === 'STREAMS' && more > 0) break;
-    if (more < (VALUES.get(word) ?? Number.POSITIVE_INFINITY)) return SYNTAX_ERROR;
+    if (more < (VALUES.get(word) ?? Number.POSITIVE_INFINITY)) fail(SYNTAX_ERROR);
     if (!isGroup && (word === 'GROUP' || word === 'NOACK' || word === 'CLAIM')) {
-      return `ERR The ${word} option is only supported by XREADGROUP. You called XREAD instead.`;
+      fail(`ERR The ${word} option is only supported by XREADGROUP. You called XREAD instead.`);
     }
     if (word === 'BLOCK') {
-      if (isScript) return `ERR ${args[0].toString('latin1')} command is not allowed with BLOCK option from scripts`;
-      const timeout = parseInt64(args[++at]);
-      if (timeout === undefined) return 'ERR timeout is not an integer or out of range';
-      if (timeout < 0n) return 'ERR timeout is negative';
+      if (isScript) fail(`ERR ${args[0].toString('latin1')} command is not allowed with BLOCK option from scripts`);
+      const timeout = integerOf(args[++at], 'ERR timeout is not an integer or out of range');
+      if (timeout < 0n) fail('ERR timeout is negative');
       timeoutMs = Number(timeout);
     } else if (word === 'COUNT') {
-      const given = parseInt64(args[++at]);
-      if (given === undefined) return NOT_AN_INTEGER;
+      const given = integerOf(args[++at]);
       count = Math.max(0, Number(given));
     } else if (word === 'CLAIM') {
-      const given = parseInt64(args[++at]);
-      if (given === undefined) return 'ERR min-idle-time is not an integer or out of range';
-      if (given < 0n) return 'ERR min-idle-time must be a positive integer';
+      const given = integerOf(args[++at], 'ERR min-idle-time is not an integer or out of range');
+      if (given < 0n) fail('ERR min-idle-time must be a positive integer');
       claimMs = Number(given);
     } else if (word === 'GROUP') {
       group = { name: args[at + 1], consumer: args[at + 2] };
@@ -81,11 +77,9 @@ export function readReading(args: readonly Buffer[], isGroup: boolean, isScript:
     }
   }
   const words = args.slice(at + 1);
-  if (at >= args.length) return SYNTAX_ERROR;
-  if (words.length % 2 === 1) {
-    return UNBALANCED;
-  }
-  if (isGroup && group === undefined) return 'ERR Missing GROUP option for XREADGROUP';
+  if (at >= args.length) fail(SYNTAX_ERROR);
+  if (words.length % 2 === 1) fail(UNBALANCED);
+  if (isGroup && group === undefined) fail('ERR Missing GROUP option for XREADGROUP');
   const half = words.length / 2;
   return { keys: words.slice(0, half), ids: words.slice(half), count, timeoutMs, group, isNoAck, claimMs };
 }

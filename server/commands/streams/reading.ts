@@ -2,26 +2,30 @@
 
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import { binaryText } from '../../../cluster/short-bytes.js';
 import { WRONG_TYPE } from '../../../cluster/updates/held.js';
+import { namedFunction } from '../../collections/key-function.js';
 import type { KeyFunction } from '../../collections/key-type.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import { INVALID_ID, parseId } from '../../collections/stream-id.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
-import { refusesKeys } from '../arguments/key-argument.js';
-import { type Attempt, type Attempted, attemptOnce } from '../attempt.js';
+import { checkKeys } from '../arguments/key-argument.js';
+import { type Attempt, attemptOnce } from '../attempt.js';
+import { beginAlone } from '../behind-others.js';
 import { attemptOrWait, keptCall } from '../blocking.js';
-import { type Call, type CommandRow, refuse } from '../command.js';
-import { type FunctionOfKey, functionSteps, readingFor } from '../on-key.js';
-import { beginAlone, type Steps } from '../steps.js';
+import type { Call, CommandRow } from '../command.js';
+import { CommandError, fail } from '../command-error.js';
+import { bulkIn, callAll, type FunctionCall, integerIn, readingFor } from '../function-call.js';
+import type { Steps } from '../program.js';
+import { NULL_ARRAY } from '../reply.js';
 import { writeFirst } from './entry-replies.js';
-import { CLAIM, GONE, readOfGroup } from './group-reading.js';
+import { CLAIM, claimOfGroup, GONE, readOfGroup } from './group-reading.js';
 import { type Reading, readReading, streamPositions } from './read-arguments.js';
 
 /** Whoever has waited gets no more at once, unless it says how many it wants. */
 const WAITED_COUNT = 1_000;
 const LAST = '$';
 const NEW = '>';
-const NOTHING: readonly string[] = ['$-1\r\n', '_\r\n'];
+const ARRAY_REPLY = 42; // *
 const INTEGER = 58; // :
 const MEANINGLESS_LAST =
   'ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.';
@@ -46,43 +50,38 @@ const readBehind: KeyFunction<Stream> = {
   },
 };
 
-type Words = readonly (Buffer | string)[];
+const XREAD = namedFunction('xread', readBehind);
+const XREADGROUP = namedFunction('xreadgroup', readOfGroup);
+const XREADGROUP_CLAIM = namedFunction(CLAIM, claimOfGroup);
 
 /** How one of the streams is asked. */
 interface StreamQuestion {
   /** Also says whether the key is what it should be. */
-  readonly look: Words;
+  readonly look: FunctionCall;
   /** Undefined: the id is wrong. */
-  readonly read: ((count: number, isWaiting: boolean) => Words) | undefined;
+  readonly read: ((count: number, isWaiting: boolean) => FunctionCall) | undefined;
   readonly error: string;
 }
 
-function askingFor({ ids, keys, group, isNoAck, claimMs }: Reading, index: number): StreamQuestion {
-  const [key, given] = [keys[index] as Buffer, ids[index] as Buffer];
-  const text = given.toString('latin1');
-  const id = text === NEW && group !== undefined ? NEW : parseId(given);
+function askingFor({ ids, group, isNoAck, claimMs }: Reading, index: number): StreamQuestion {
+  const text = ids[index].toString('latin1');
+  const id = text === NEW && group !== undefined ? NEW : parseId(ids[index]);
   if (group === undefined) {
-    const error = text === NEW ? ONLY_OF_GROUPS : INVALID_ID;
     return {
-      look: ['xread', key, LAST, ''],
-      read: id === undefined ? undefined : (count) => ['xread', key, id, String(count)],
-      error,
+      look: [XREAD, LAST, ''],
+      read: id === undefined ? undefined : (count) => [XREAD, id, String(count)],
+      error: text === NEW ? ONLY_OF_GROUPS : INVALID_ID,
     };
   }
-  const named: Words = ['xreadgroup', key, group.name, group.consumer];
-  const options = isNoAck ? 'noack' : '';
-  // It says nothing about what the consumer has already.
-  const claims = id === NEW && claimMs !== undefined;
-  const reads: Words = claims ? [CLAIM, ...named.slice(1)] : named;
+  const { name, consumer } = group;
+  const read = (count: number, isWaiting: boolean): FunctionCall => {
+    const words = [name, consumer, id ?? '', String(count), isNoAck ? 'noack' : '', isWaiting ? 'waiting' : ''];
+    // `CLAIM` does not apply to what the consumer has already.
+    return id === NEW && claimMs !== undefined ? [XREADGROUP_CLAIM, ...words, String(claimMs)] : [XREADGROUP, ...words];
+  };
   return {
-    look: [...named, '', '', '', ''],
-    read:
-      id === undefined
-        ? undefined
-        : (count, isWaiting) => [
-            ...[...reads, id, String(count), options, isWaiting ? 'waiting' : ''],
-            ...(claims ? [String(claimMs)] : []),
-          ],
+    look: [XREADGROUP, name, consumer, '', '', '', ''],
+    read: id === undefined ? undefined : read,
     error: text === LAST ? MEANINGLESS_LAST : INVALID_ID,
   };
 }
@@ -105,46 +104,41 @@ function readingStreams(call: Call, reading: Reading): (changed?: ReadonlySet<st
   /** After how many ms something can be claimed; infinite: that can't be told. */
   let againMs = Number.POSITIVE_INFINITY;
 
-  /** Returns what is wrong with a stream or an id. */
-  function* look(within: Keys, all: readonly NamedStream[]): Steps<Attempted> {
-    const asks = all.map(({ address }, index): FunctionOfKey => [address, askings[index]?.look ?? []]);
-    for (const [index, last] of (yield* functionSteps(within, asks, 2, only)).entries()) {
-      const asking = askings[index] as StreamQuestion;
-      if (!Buffer.isBuffer(last)) return last;
-      if (isLast[index]) {
-        const id = last.subarray(last.indexOf('\n') + 1, -2);
-        askings[index] = { ...asking, read: (most) => ['xread', keys[index] as Buffer, id, String(most)] };
-      } else if (asking.read === undefined) {
-        return { error: asking.error };
-      }
+  /** Checks the streams and the ids, and resolves `$`. */
+  function* look(within: Keys, all: readonly NamedStream[]): Steps<void> {
+    const calls = all.map(({ address }, index) => [address, askings[index].look] as const);
+    for (const [index, last] of (yield* callAll(within, calls, 2, only)).entries()) {
+      const asking = askings[index];
+      if (last instanceof CommandError) throw last;
+      const id = isLast[index] ? binaryText(bulkIn(last)) : undefined;
+      if (id !== undefined) askings[index] = { ...asking, read: (most) => [XREAD, id, String(most)] };
+      else if (asking.read === undefined) fail(asking.error);
     }
     hasLooked = true;
-    return undefined;
   }
 
-  function* read(within: Keys, some: readonly NamedStream[], isWaiting: boolean): Steps<Attempted> {
+  function* read(within: Keys, some: readonly NamedStream[], isWaiting: boolean): Steps<Buffer | undefined> {
     const most = count || (isWaiting ? WAITED_COUNT : 0);
-    const asks = some.map(
-      ({ address, index }): FunctionOfKey => [address, askings[index]?.read?.(most, isWaiting) ?? []],
-    );
+    const callOf = ({ read, error }: StreamQuestion): FunctionCall => read?.(most, isWaiting) ?? fail(error);
+    const calls = some.map(({ address, index }) => [address, callOf(askings[index])] as const);
     const parts: Buffer[] = [];
-    let failed: Attempted;
+    let failed: CommandError | undefined;
     againMs = Number.POSITIVE_INFINITY;
-    for (const [at, found] of (yield* functionSteps(within, asks, resp, only)).entries()) {
-      if (!Buffer.isBuffer(found)) {
-        const isOther = isWaiting && 'error' in found && found.error === WRONG_TYPE;
-        if (!isOther) failed ??= found;
-        else if (group !== undefined) failed ??= { error: GONE };
+    for (const [at, found] of (yield* callAll(within, calls, resp, only)).entries()) {
+      if (found instanceof CommandError) {
+        if (!isWaiting || found.text !== WRONG_TYPE) failed ??= found;
+        else if (group !== undefined) failed ??= new CommandError(GONE);
       } else if (found[0] === INTEGER) {
-        againMs = Math.min(againMs, Number(found.toString('latin1', 1)));
-      } else if (found.length > 5 || !NOTHING.includes(found.toString('latin1'))) {
+        againMs = Math.min(againMs, integerIn(found));
+      } else if (found[0] === ARRAY_REPLY) {
         const { key } = some[at] as NamedStream;
         if (resp === 2) parts.push(Buffer.from('*2\r\n'));
         parts.push(Buffer.from(`$${key.length}\r\n`), key, Buffer.from('\r\n'), found);
       }
     }
     // With an error of one stream, what others have given would be lost.
-    if (parts.length === 0) return failed;
+    if (parts.length === 0 && failed !== undefined) throw failed;
+    if (parts.length === 0) return undefined;
     return Buffer.concat([Buffer.from(resp === 2 ? `*${parts.length / 5}\r\n` : `%${parts.length / 4}\r\n`), ...parts]);
   }
 
@@ -153,42 +147,37 @@ function readingStreams(call: Call, reading: Reading): (changed?: ReadonlySet<st
     const asked = keys.flatMap((key, index): NamedStream[] =>
       isAll || changed.has(key.toString('latin1')) ? [{ index, key, address: connection.addressOf(key) }] : [],
     );
-    function* steps(within: Keys, isWaiting: boolean): Steps<Attempted> {
+    function* run(within: Keys, isWaiting: boolean): Steps<Buffer | undefined> {
       if (hasLooked) return yield* read(within, asked, isWaiting);
-      const wrong = yield* look(within, asked);
+      yield* look(within, asked);
       // Nothing is behind the last entry.
       const behind = asked.filter(({ index }) => !isLast[index]);
-      return wrong ?? (yield* read(within, behind, isWaiting));
+      return yield* read(within, behind, isWaiting);
     }
     const addresses = asked.map(({ address }) => address);
     const areStrict = addresses.length > 0 && addresses.every((address) => server.node.strict.covers(address));
-    return { addresses, steps, isApart: !isNoAck && !areStrict, againMs: () => againMs };
+    return { addresses, run, isApart: !isNoAck && !areStrict, againMs: () => againMs };
   };
-}
-
-function answerNothing(out: ReplyBuffer): void {
-  out.nullArray();
 }
 
 function reading(name: 'xread' | 'xreadgroup'): CommandRow['run'] {
   return (given) => {
     const call = keptCall(given);
-    const { server, slot, connection, args } = call;
+    const { connection, args } = call;
     const isScript = !connection.asksCluster && connection.executing === 0;
     const wish = readReading(args, name === 'xreadgroup', isScript);
-    if (typeof wish === 'string') return refuse(server, slot, wish);
-    if (refusesKeys(call, args.length - 2 * wish.keys.length)) return;
+    checkKeys(call, args.length - 2 * wish.keys.length);
     const attempt = readingStreams(call, wish);
     const { timeoutMs } = wish;
     if (timeoutMs === undefined) {
-      const begin = (): void => attemptOnce(call, attempt(), answerNothing);
+      const begin = (): void => attemptOnce(call, attempt(), NULL_ARRAY);
       const isOneStep = wish.keys.length === 1 && wish.ids[0]?.toString('latin1') !== LAST;
       // What the client writes behind it must not be seen.
       if (isOneStep || !connection.asksCluster) begin();
       else beginAlone(call, begin);
     } else {
       const group = wish.group?.name.toString('latin1');
-      attemptOrWait(call, { type: 'stream', group, timeoutMs, attempt, answerNothing });
+      attemptOrWait(call, { type: 'stream', group, timeoutMs, attempt, emptyReply: NULL_ARRAY });
     }
   };
 }

@@ -4,7 +4,7 @@ import { STREAM, type Stream } from '../../collections/stream.js';
 import { INVALID_ID } from '../../collections/stream-id.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { NOT_AN_INTEGER } from '../errors.js';
+import { NOT_AN_INTEGER } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { parseIds } from './id-arguments.js';
 import { noGroup } from './pending.js';

@@ -13,11 +13,11 @@ import {
   parseBound,
   parseId,
 } from '../../collections/stream-id.js';
-import { type Trim, trimStream } from '../../collections/stream-trim.js';
+import { countToTrim, type Trim, trimStream } from '../../collections/stream-trim.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import { onKey } from '../on-key.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
+import { onKey, parsingOnce } from '../on-key.js';
 import { readAdding, readTrimming } from './add-arguments.js';
 import { writeFirst } from './entry-replies.js';
 import { parseIds } from './id-arguments.js';
@@ -28,8 +28,11 @@ const NOT_BEHIND = 'ERR The ID specified in XADD is equal or smaller than the ta
 const TOO_LARGE = 'ERR Elements are too large to be stored';
 const NO_SUCH_KEY = 'ERR no such key';
 
+const parseAdd = parsingOnce(readAdding);
+const parseTrim = parsingOnce(readTrimming);
+
 function add(stream: Stream, { args, out, nowMs, place }: KeyCall): string | undefined | Work<undefined> {
-  const adding = readAdding(args);
+  const adding = parseAdd(args);
   if (typeof adding === 'string') return adding;
   const { id: given, ifThere, trim, fieldsAt, insertion } = adding;
   if (ifThere && stream.size === 0) {
@@ -50,8 +53,8 @@ function add(stream: Stream, { args, out, nowMs, place }: KeyCall): string | und
   if (id <= lastId) return NOT_BEHIND;
   stream.add(id, args.slice(fieldsAt));
   if (insertion !== undefined) stream.named(insertion, id, nowMs);
-  out.bulkText(idText(id));
-  return trim && trimmed(stream, trim);
+  out.bulkBinary(idText(id));
+  return trim !== undefined && countToTrim(stream, trim) > 0 ? trimmed(stream, trim) : undefined;
 }
 
 function* trimmed(stream: Stream, trim: Trim): Work<undefined> {
@@ -169,7 +172,7 @@ export const streamCommands: readonly CommandRow[] = [
     },
     complexity: 'O(1) when adding a new entry, O(N) when trimming where N being the number of entries evicted.',
     summary: 'Append an entry to a stream. Returns its id',
-    check: faultOf(readAdding),
+    check: faultOf(parseAdd),
     run: add,
   }),
   onKey(STREAM, {
@@ -199,9 +202,9 @@ export const streamCommands: readonly CommandRow[] = [
     complexity:
       'O(N), with N being the number of evicted entries. Constant times are very small however, since entries are organized in macro nodes containing multiple entries that can be released with a single deallocation.',
     summary: 'Remove the first entries of a stream, down to a length or up to an id',
-    check: faultOf(readTrimming),
+    check: faultOf(parseTrim),
     *run(stream, { args, out }) {
-      const trim = readTrimming(args);
+      const trim = parseTrim(args);
       if (typeof trim === 'string') return trim;
       out.integer(yield* trimStream(stream, trim));
       return undefined;

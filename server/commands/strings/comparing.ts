@@ -1,62 +1,35 @@
 /** Commands that compare a string before they delete it, or show its digest: `DELEX`, `DELIFEQ`, `DIGEST`. */
-import type { Change } from '../../../cluster/updates/change.js';
 import { COMPARISONS } from '../../../cluster/updates/comparison.js';
 import { WRONG_TYPE } from '../../../cluster/updates/held.js';
 import { deleteIfChange } from '../../../cluster/updates/string-operations.js';
-import type { VersionVector } from '../../../cluster/version/object.js';
 import { xxh3 } from '../../../cluster/version/xxh3.js';
-import { refusesKey } from '../arguments/key-argument.js';
+import { keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
-import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
-import { failureText, refusesFailure, wrongArity } from '../errors.js';
-import { BAD_CONTEXT, writeBulkOrNull } from './put-string.js';
-import { readString } from './read-string.js';
+import type { CommandRow, Handler } from '../command.js';
+import { fail, wrongArity } from '../command-error.js';
+import { oneIfApplied, readString, updateKey } from '../single-key.js';
+import { contextOfToken } from './put-string.js';
 
-/** Deletes and answers how many keys there were. `wrongType`: the error for a key that is no string. */
-function remove(call: Call, change: Change, wrongType = WRONG_TYPE): void {
-  const { server, slot, connection, args } = call;
-  connection.session.modify(connection.addressOf(args[1]), change, undefined, (_state, failure, applied) => {
-    if (failure?.code === 'NotApplicable') {
-      refuse(server, slot, failure.reason === WRONG_TYPE ? wrongType : failureText(failure));
-      return;
-    }
-    if (refusesFailure(server, slot, failure)) return;
-    slot.out.integer(applied ? 1 : 0);
-    slot.complete();
-  });
-}
+const NOT_A_STRING = 'ERR Key should be of string type if conditions are specified';
 
 const delex: Handler = (call) => {
-  const { server, slot, connection, args } = call;
-  if (refusesKey(call, args[1])) return;
-  if (args.length !== 2 && args.length !== 4) return refuse(server, slot, wrongArity('delex'));
+  const { server, args } = call;
+  const address = keyAt(call, 1);
+  if (args.length !== 2 && args.length !== 4) fail(wrongArity('delex'));
   const word = keyword(args[2]);
-  let context: VersionVector | undefined;
-  if (word === 'CONTEXT') {
-    context = server.node.tokens.open(connection.addressOf(args[1]), args[3]);
-    if (context === undefined) return refuse(server, slot, BAD_CONTEXT);
+  if (word === '' || word === 'CONTEXT') {
+    const context = word === '' ? undefined : contextOfToken(server, address, args[3]);
+    return updateKey(call, { kind: 'delete', context }, oneIfApplied);
   }
   const comparison = COMPARISONS.find((name) => name === word);
-  if (comparison !== undefined) {
-    const change = deleteIfChange({ word: comparison, to: args[3] });
-    remove(call, change, 'ERR Key should be of string type if conditions are specified');
-  } else if (word === '' || word === 'CONTEXT') {
-    remove(call, { kind: 'delete', context });
-  } else {
-    refuse(server, slot, 'ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE');
-  }
+  if (comparison === undefined) fail('ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE');
+  const change = deleteIfChange({ word: comparison, to: args[3] });
+  updateKey(call, change, oneIfApplied, (error) => (error === WRONG_TYPE ? NOT_A_STRING : error));
 };
 
-const delIfEq: Handler = (call) => {
-  if (!refusesKey(call, call.args[1])) remove(call, deleteIfChange({ word: 'IFEQ', to: call.args[2] }));
-};
+const delIfEq: Handler = (call) => updateKey(call, deleteIfChange({ word: 'IFEQ', to: call.args[2] }), oneIfApplied);
 
-const digest: Handler = (call) => {
-  readString(call, (value) => {
-    writeBulkOrNull(call.slot, value && Buffer.from(xxh3(value)));
-    return undefined;
-  });
-};
+const digest: Handler = (call) => readString(call, (value) => value && xxh3(value));
 
 /** `DELEX`, `DELIFEQ`, `DIGEST`. */
 export const comparingCommands: readonly CommandRow[] = [

@@ -2,11 +2,12 @@
 
 import { safeInteger } from '../../../cluster/version/counter-add.js';
 import { type Decimal, parseDecimal } from '../../../cluster/version/decimal.js';
-import { refusesKey } from '../arguments/key-argument.js';
+import { checkKey } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
+import { fail } from '../command-error.js';
 import { refusesFailure } from '../errors.js';
-import { readString } from './read-string.js';
+import { readString } from '../single-key.js';
 
 const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
 const INT64_MIN = -(2n ** 63n);
@@ -15,7 +16,7 @@ const INT64_MIN = -(2n ** 63n);
 function add(call: Call, by: Decimal, isFloat: boolean): void {
   const { server, slot, connection, args } = call;
   const argument = args[1];
-  if (refusesKey(call, argument)) return;
+  checkKey(call, argument);
   const address = connection.addressOf(argument);
   connection.session.modify(
     address,
@@ -56,7 +57,7 @@ const incrbyfloat: Handler = (call) => {
     call,
     (value) => {
       const isNumber = by !== undefined && (value === undefined || parseDecimal(value) !== undefined);
-      return isNumber ? 'ERR increment would produce NaN or Infinity' : 'ERR value is not a valid float';
+      return fail(isNumber ? 'ERR increment would produce NaN or Infinity' : 'ERR value is not a valid float');
     },
     false,
   );

@@ -2,11 +2,12 @@
 import { type IncrementWithin, incrementWithin } from '../../../cluster/updates/increment-within.js';
 import { type Decimal, parseDecimal, unitsAt } from '../../../cluster/version/decimal.js';
 import { EXPIRY_OPTIONS, positiveExpiryMs } from '../arguments/expiry.js';
-import { refusesKey } from '../arguments/key-argument.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
-import { type CommandRow, type Handler, refuse } from '../command.js';
-import { SYNTAX_ERROR } from '../errors.js';
-import { changeString } from './change-string.js';
+import { checkKey } from '../arguments/key-argument.js';
+import { integerOf, keyword } from '../arguments/words.js';
+import type { CommandRow, Handler } from '../command.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
+import type { Reply } from '../reply.js';
+import { updateKey } from '../single-key.js';
 
 const NEVER = 0;
 const whole = (units: bigint): Decimal => ({ units, scale: 0 });
@@ -38,56 +39,44 @@ function readOptions(args: readonly Buffer[]): ReadonlyMap<string, Given> | unde
   return found;
 }
 
-/** A number as an option gives it, or the text of an error. Without the option: `otherwise`. */
-function numberIn(given: Given | undefined, isFloat: boolean, name: string, otherwise: Decimal): Decimal | string {
+/** A number as an option gives it. Without the option: `otherwise`. */
+function numberIn(given: Given | undefined, isFloat: boolean, name: string, otherwise: Decimal): Decimal {
   if (given?.value === undefined) return otherwise;
-  if (!isFloat) {
-    const units = parseInt64(given.value);
-    return units === undefined ? `ERR ${name} is not an integer or out of range` : whole(units);
-  }
+  if (!isFloat) return whole(integerOf(given.value, `ERR ${name} is not an integer or out of range`));
   const number = parseDecimal(given.value);
-  if (number === undefined) return `ERR ${name} is not a valid float`;
+  if (number === undefined) fail(`ERR ${name} is not a valid float`);
   if (number !== 'infinite') return number;
-  return name === 'Increment' ? 'ERR BYFLOAT increment cannot be Infinity' : otherwise;
+  return name === 'Increment' ? fail('ERR BYFLOAT increment cannot be Infinity') : otherwise;
 }
 
-function readChange(args: readonly Buffer[], nowMs: number): IncrementWithin | string {
+function readChange(args: readonly Buffer[], nowMs: number): IncrementWithin {
   const options = readOptions(args);
-  if (options === undefined) return SYNTAX_ERROR;
+  if (options === undefined) fail(SYNTAX_ERROR);
   const expiration = options.get('EXPIRY');
   const onlyIfNone = options.has('ENX');
   if (onlyIfNone && expiration?.value === undefined) {
-    return expiration === undefined ? 'ERR ENX flag requires an expiration' : SYNTAX_ERROR;
+    fail(expiration === undefined ? 'ERR ENX flag requires an expiration' : SYNTAX_ERROR);
   }
   const isFloat = options.get('BY')?.word === 'BYFLOAT';
   const bounds = isFloat ? FLOATS : INTEGERS;
   const by = numberIn(options.get('BY'), isFloat, 'Increment', whole(1n));
-  if (typeof by === 'string') return by;
   const least = numberIn(options.get('LBOUND'), isFloat, 'LBOUND', bounds.least);
-  if (typeof least === 'string') return least;
   const most = numberIn(options.get('UBOUND'), isFloat, 'UBOUND', bounds.most);
-  if (typeof most === 'string') return most;
-  if (unitsAt(least, 17) > unitsAt(most, 17)) return "ERR LBOUND can't be greater than UBOUND";
+  if (unitsAt(least, 17) > unitsAt(most, 17)) fail("ERR LBOUND can't be greater than UBOUND");
   const unit = EXPIRY_OPTIONS.get(expiration?.word ?? '');
   const expiryMs =
     unit && expiration?.value ? positiveExpiryMs({ ...unit, argument: expiration.value }, 'increx', nowMs) : NEVER;
-  if (typeof expiryMs === 'string') return expiryMs;
   const expiry = expiration === undefined ? 'kept' : onlyIfNone ? 'given if none' : 'given';
   return { by, isFloat, least, most, saturates: options.has('SATURATE'), expiry, expiryMs };
 }
 
 const increx: Handler = (call) => {
-  const { server, slot, args } = call;
-  if (refusesKey(call, args[1])) return;
+  const { server, args } = call;
+  checkKey(call, args[1]);
   const change = readChange(args, server.clock.nowMs());
-  if (typeof change === 'string') return refuse(server, slot, change);
-  changeString(call, incrementWithin(change), (answer) => {
+  updateKey(call, incrementWithin(change), (_applied, answer) => {
     const numbers = answer?.toString('latin1').split(' ') ?? [];
-    slot.out.array(numbers.length);
-    for (const number of numbers) {
-      if (change.isFloat) slot.out.decimal(number);
-      else slot.out.integer(BigInt(number));
-    }
+    return numbers.map((number): Reply => (change.isFloat ? (out) => out.decimal(number) : BigInt(number)));
   });
 };
 

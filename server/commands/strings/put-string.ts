@@ -3,27 +3,21 @@
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { Change } from '../../../cluster/updates/change.js';
-import type { ObjectBytes } from '../../../cluster/version/codec.js';
+import type { SetChange } from '../../../cluster/updates/set.js';
+import { decodeObject, type ObjectBytes } from '../../../cluster/version/codec.js';
 import type { Written } from '../../../cluster/version/encoded.js';
-import type { VersionVector } from '../../../cluster/version/object.js';
+import { contextAfterPut, type VersionVector } from '../../../cluster/version/object.js';
 import type { ReplySlot } from '../../net/reply-line.js';
 import type { Server } from '../../server.js';
 import type { Call } from '../command.js';
-import { refusesFailure } from '../errors.js';
+import { fail } from '../command-error.js';
+import { refusesFailure, respondWith } from '../errors.js';
+import { OK, respond } from '../reply.js';
 import { keepsSiblings } from '../shown-sibling.js';
-import { writeToken } from './context-reply.js';
 import type { SetArguments } from './set-arguments.js';
 
-export const BAD_CONTEXT = 'BADCONTEXT the context token is not of this cluster, not for this key, or was changed';
-const NOTHING_SEEN: VersionVector = new Map();
-
-/** What the reply to a write with a token needs. */
-interface PendingWrite {
-  readonly server: Server;
-  readonly slot: ReplySlot;
-  readonly address: Address;
-  readonly context: VersionVector;
-}
+const BAD_CONTEXT = 'BADCONTEXT the context token is not of this cluster, not for this key, or was changed';
+export const NOTHING_SEEN: VersionVector = new Map();
 
 /**
  * What a put without a token replaces. Undefined: all that its coordinator has seen. In a keyspace with siblings:
@@ -56,12 +50,12 @@ export function setWithOptions(
   const { server, slot, connection } = call;
   if (condition === 'always' && !answerPrevious && !keepTtl) {
     const written: Written = { tombstone: false, expiryMs, value };
-    if (context === undefined) {
-      putPlain(call, address, written);
-      return;
+    if (context === undefined) putPlain(call, address, written);
+    else {
+      connection.session.put(address, context, written, undefined, (_state, failure, object) =>
+        respondWith(call, failure, () => tokenAfter(server, address, context, object)),
+      );
     }
-    const pending: PendingWrite = { server, slot, address, context };
-    connection.session.put(address, context, written, pending, answerNewToken);
     return;
   }
   const change: Change = {
@@ -76,22 +70,24 @@ export function setWithOptions(
   connection.session.modify(address, change, undefined, (_state, failure, applied, previous, object) => {
     if (refusesFailure(server, slot, failure)) return;
     if (answerPrevious) server.statistics.countLookup(previous !== undefined);
-    if (answerPrevious) writeBulkOrNull(slot, previous);
-    else if (!applied) slot.out.nullBulk();
-    else if (context !== undefined) writeToken(slot.out, server.node.tokens, address, context, object);
-    else slot.out.ok();
-    slot.complete();
+    if (answerPrevious) respond(slot, previous);
+    else if (!applied) respond(slot, undefined);
+    else respond(slot, context === undefined ? OK : tokenAfter(server, address, context, object));
   });
 }
 
-function answerNewToken(pending: PendingWrite, failure: Failure | undefined, object: ObjectBytes | undefined): void {
-  const { server, slot, address, context } = pending;
-  if (refusesFailure(server, slot, failure)) return;
-  writeToken(slot.out, server.node.tokens, address, context, object);
-  slot.complete();
+/** The token for a client whose write with `context` resulted in `object`. */
+function tokenAfter({ node }: Server, address: Address, context: VersionVector, object?: ObjectBytes): string {
+  return node.tokens.issue(address, object === undefined ? context : contextAfterPut(context, decodeObject(object)));
 }
 
-export function writeBulkOrNull(slot: ReplySlot, value: Buffer | undefined): void {
-  if (value === undefined) slot.out.nullBulk();
-  else slot.out.bulk(value);
+/** What a client's token has seen. */
+export function contextOfToken({ node }: Server, address: Address, token: Buffer): VersionVector {
+  return node.tokens.open(address, token) ?? fail(BAD_CONTEXT);
+}
+
+/** The update that writes a string only if the key is missing. */
+export function setIfAbsent(server: Server, address: Address, value: Buffer, expiryMs = 0): SetChange {
+  const context = contextOfPlainPut(server, address);
+  return { kind: 'set', condition: 'absent', keepExpiry: false, expiryMs, value, context, answersPrevious: false };
 }

@@ -1,7 +1,8 @@
 import { COMPARISONS } from '../../../cluster/updates/comparison.js';
 import type { SetChange } from '../../../cluster/updates/set.js';
 import { EXPIRY_OPTIONS, type GivenExpiry, positiveExpiryMs } from '../arguments/expiry.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { keyword } from '../arguments/words.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
 
 /** The options of `SET key value …`: those of Redis, and `CONTEXT token`. */
 export interface SetArguments {
@@ -16,17 +17,17 @@ export interface SetArguments {
 
 const FIRST_OPTION = 3;
 
-/** Reads the options in `args`, from `first` on. Returns Redis's error if they are wrong. `command`: whose they are. */
+/** Reads the options in `args`, from `first` on. `command`: whose they are. */
 export function parseSetArguments(
   args: readonly Buffer[],
   nowMs: number,
   first = FIRST_OPTION,
   command = 'set',
-): SetArguments | string {
+): SetArguments {
   const found: SetArguments = { condition: 'always', get: false, keepTtl: false, expiryMs: 0, token: undefined };
   let expiry: (GivenExpiry & { readonly word: string }) | undefined;
   for (let i = first; i < args.length; i++) {
-    const word = args[i]?.toString('latin1').toUpperCase() ?? '';
+    const word = keyword(args[i]);
     const next = args[i + 1];
     const expiryOption = EXPIRY_OPTIONS.get(word);
     const comparison = COMPARISONS.find((name) => name === word);
@@ -54,13 +55,10 @@ export function parseSetArguments(
       found.token = next;
       i++;
     } else {
-      return SYNTAX_ERROR;
+      fail(SYNTAX_ERROR);
     }
   }
-  if (expiry === undefined) return found;
-  const expiryMs = positiveExpiryMs(expiry, command, nowMs);
-  if (typeof expiryMs === 'string') return expiryMs;
-  found.expiryMs = expiryMs;
+  if (expiry !== undefined) found.expiryMs = positiveExpiryMs(expiry, command, nowMs);
   return found;
 }
 

@@ -1,16 +1,14 @@
 /** `MSETNX` and `MSETEX`: all keys or none, in one step. */
 
 import type { Keys } from '../../../cluster/executor/keys.js';
-import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { ObjectBytes } from '../../../cluster/version/codec.js';
-import type { Server } from '../../server.js';
-import { refusesKeys, refusesValues } from '../arguments/key-argument.js';
+import { checkKeys, checkValues } from '../arguments/key-argument.js';
 import { INT32_MAX, parseInt64 } from '../arguments/words.js';
-import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
-import { SYNTAX_ERROR, wrongArity } from '../errors.js';
-import { readable, shownAt, shownExpiryMs } from '../shown-sibling.js';
-import { getEach, inOneStep, putAll, type Steps } from '../steps.js';
+import type { Call, CommandRow, Handler } from '../command.js';
+import { fail, SYNTAX_ERROR, wrongArity } from '../command-error.js';
+import { readRows } from '../key-access.js';
+import { runAtomically, type Steps, waitFor } from '../program.js';
+import { expiryOfKey } from '../shown-sibling.js';
 import { contextOfPlainPut } from './put-string.js';
 import { parseSetArguments, type SetArguments } from './set-arguments.js';
 
@@ -20,23 +18,24 @@ interface Pair {
 }
 
 const msetnx: Handler = (call) => {
-  const { server, slot, connection, args } = call;
-  if (args.length % 2 === 0) return refuse(server, slot, wrongArity('msetnx'));
-  if (refusesKeys(call, 1, 2) || refusesValues(call, 2, 2)) return;
+  const { connection, args } = call;
+  if (args.length % 2 === 0) fail(wrongArity('msetnx'));
+  checkKeys(call, 1, 2);
+  checkValues(call, 2, 2);
   setTogether(call, pairsIn(connection, args.slice(1)), { condition: 'absent', keepTtl: false, expiryMs: 0 });
 };
 
 const msetex: Handler = (call) => {
-  const { server, slot, connection, args } = call;
+  const { server, connection, args } = call;
   const count = parseInt64(args[1]) ?? 0n;
-  if (count < 1n || count > INT32_MAX) return refuse(server, slot, 'ERR invalid numkeys value');
+  if (count < 1n || count > INT32_MAX) fail('ERR invalid numkeys value');
   const end = 2 + 2 * Number(count);
-  if (end > args.length) return refuse(server, slot, 'ERR wrong number of key-value pairs');
+  if (end > args.length) fail('ERR wrong number of key-value pairs');
   const options = parseSetArguments(args, server.clock.nowMs(), end, 'msetex');
-  if (typeof options === 'string') return refuse(server, slot, options);
   const { condition, keepTtl, expiryMs, get, token } = options;
-  if (typeof condition !== 'string' || get || token !== undefined) return refuse(server, slot, SYNTAX_ERROR);
-  if (refusesKeys(call, 2, 2) || refusesValues(call, 3, 2)) return;
+  if (typeof condition !== 'string' || get || token !== undefined) fail(SYNTAX_ERROR);
+  checkKeys(call, 2, 2);
+  checkValues(call, 3, 2);
   setTogether(call, pairsIn(connection, args.slice(2, end)), { condition, keepTtl, expiryMs });
 };
 
@@ -52,46 +51,29 @@ function pairsIn({ db, session }: Call['connection'], words: readonly Buffer[]):
 
 type Options = Pick<SetArguments, 'condition' | 'keepTtl' | 'expiryMs'>;
 
-function setTogether(call: Call, pairs: readonly Pair[], options: Options): void {
-  const reads = options.condition !== 'always' || options.keepTtl;
-  inOneStep(
-    call,
-    pairs.map(({ address }) => ({ address, reads })),
-    (within) => setAll(call.server, within, pairs, options, reads),
-    (isSet) => {
-      call.slot.out.integer(isSet ? 1 : 0);
-      return undefined;
-    },
-  );
-}
-
-/** Returns whether all keys were as the condition wants them, and are set. */
-function* setAll(
-  server: Server,
-  within: Keys,
-  pairs: readonly Pair[],
-  { condition, keepTtl, expiryMs }: Options,
-  reads: boolean,
-): Steps<boolean | Failure> {
-  const expiries = new Map<string, number>();
-  let isMet = true;
-  const look = (address: Address, object: ObjectBytes | undefined): boolean => {
-    const read = readable(server, object);
-    const at = shownAt(server, address, read);
-    const isThere = read !== undefined && at >= 0;
-    if (isThere) expiries.set(address.key, shownExpiryMs(read, at));
-    isMet &&= condition === 'always' || isThere === (condition === 'present');
-    return isMet;
-  };
+/** Sets all keys if each of them meets the condition. */
+function setTogether(call: Call, pairs: readonly Pair[], { condition, keepTtl, expiryMs }: Options): void {
+  const { server } = call;
   const addresses = pairs.map(({ address }) => address);
-  const unread = reads ? yield* getEach(within, addresses, look) : undefined;
-  if (unread !== undefined || !isMet) return unread ?? false;
-  const rows = pairs.map(({ address, value }) => ({
-    address,
-    context: contextOfPlainPut(server, address),
-    written: { tombstone: false, expiryMs: keepTtl ? (expiries.get(address.key) ?? 0) : expiryMs, value },
-  }));
-  return (yield* putAll(within, rows)) ?? true;
+  const [read, unread] = condition !== 'always' || keepTtl ? [addresses, []] : [[], addresses];
+  function* program(keys: Keys): Steps<number> {
+    const expiries: (number | undefined)[] = [];
+    let isMet = true;
+    yield* readRows(keys, read, (at, object) => {
+      expiries[at] = expiryOfKey(server, addresses[at], object);
+      isMet &&= condition === 'always' || (expiries[at] !== undefined) === (condition === 'present');
+      return isMet;
+    });
+    if (!isMet) return 0;
+    const rows = pairs.map(({ address, value }, at) => ({
+      address,
+      context: contextOfPlainPut(server, address),
+      written: { tombstone: false, expiryMs: keepTtl ? (expiries[at] ?? 0) : expiryMs, value },
+    }));
+    yield* waitFor((done) => keys.putTogether(rows, done));
+    return 1;
+  }
+  runAtomically(call, read, program, unread);
 }
 
 /** `MSETNX` and `MSETEX`. */

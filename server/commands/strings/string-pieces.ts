@@ -1,52 +1,37 @@
 /** Commands for parts of strings: reading a part, appending, overwriting. */
 
+import { WRONG_TYPE } from '../../../cluster/updates/held.js';
 import { appendChange, setRangeChange } from '../../../cluster/updates/string-operations.js';
-import { lengthError, refusesKey } from '../arguments/key-argument.js';
-import { parseInt64 } from '../arguments/words.js';
-import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
-import { NOT_AN_INTEGER } from '../errors.js';
-import { changeStringToInteger } from './change-string.js';
+import { checkLength } from '../arguments/key-argument.js';
+import { integerOf } from '../arguments/words.js';
+import type { CommandRow, Handler } from '../command.js';
+import { CommandError, caught, fail } from '../command-error.js';
+import { integerAnswer, readString, updateKey } from '../single-key.js';
 import { indexRange, isReversed } from './index-range.js';
-import { readString } from './read-string.js';
 
-const getRange: Handler = (call: Call) => {
-  const { server, slot, args } = call;
-  const [start, end] = [parseInt64(args[2]), parseInt64(args[3])];
-  if (start === undefined || end === undefined) return refuse(server, slot, NOT_AN_INTEGER);
+const getRange: Handler = (call) => {
+  const [start, end] = [integerOf(call.args[2]), integerOf(call.args[3])];
   readString(call, (value) => {
     const range = value && !isReversed(start, end) ? indexRange(start, end, value.length) : undefined;
-    if (value === undefined || range === undefined) slot.out.bulkText('');
-    else slot.out.bulkSlice(value, range.first, range.last + 1);
-    return undefined;
+    return range === undefined ? '' : value?.subarray(range.first, range.last + 1);
   });
 };
 
 const append: Handler = (call) => {
-  const { server, args } = call;
-  if (refusesKey(call, args[1])) return;
-  // The node that coordinates the key checks the longest value. Redis has a limit of its own.
-  const { valueMaxLen } = server.config;
-  changeStringToInteger(call, appendChange(args[2], valueMaxLen), ' (value-max-len)');
+  // The key's leader checks the resulting length. Redis has a limit of its own.
+  const change = appendChange(call.args[2], call.server.config.valueMaxLen);
+  updateKey(call, change, integerAnswer, (error) => (error === WRONG_TYPE ? error : `${error} (value-max-len)`));
 };
 
 const setRange: Handler = (call) => {
-  const { server, slot, args } = call;
-  const offset = parseInt64(args[2]);
-  const value = args[3];
-  if (offset === undefined) return refuse(server, slot, NOT_AN_INTEGER);
-  if (offset < 0n) return refuse(server, slot, 'ERR offset is out of range');
-  if (value.length === 0) {
-    const answer = (held: Buffer | undefined) => {
-      slot.out.integer(held?.length ?? 0);
-      return undefined;
-    };
-    return readString(call, answer, false);
-  }
-  const tooLong = lengthError(call, Number(offset) + value.length);
+  const offset = Number(integerOf(call.args[2]));
+  const value = call.args[3];
+  if (offset < 0) fail('ERR offset is out of range');
+  if (value.length === 0) return readString(call, (held) => held?.length ?? 0, false);
+  const tooLong = caught(() => checkLength(call, offset + value.length));
   // Redis looks first whether the key holds a string.
-  if (tooLong !== undefined) return readString(call, () => tooLong, false);
-  if (refusesKey(call, args[1])) return;
-  changeStringToInteger(call, setRangeChange(Number(offset), value));
+  if (tooLong instanceof CommandError) readString(call, () => fail(tooLong.text), false);
+  else updateKey(call, setRangeChange(offset, value), integerAnswer);
 };
 
 /** GETRANGE, SUBSTR, APPEND, SETRANGE. */

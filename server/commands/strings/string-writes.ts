@@ -1,17 +1,16 @@
 /** Writes of whole strings that do more than `SET`: SETNX, SETEX, PSETEX, GETSET, GETDEL, GETEX. */
 
 import type { Failure } from '../../../cluster/failure.js';
-import type { Change } from '../../../cluster/updates/change.js';
 import { EXPIRE_IF_STRING } from '../../../cluster/updates/expire.js';
 import { GETDEL_CHANGE } from '../../../cluster/updates/string-operations.js';
 import { EXPIRY_OPTIONS, type ExpiryUnit, type GivenExpiry, positiveExpiryMs } from '../arguments/expiry.js';
-import { refusesKey, refusesValue } from '../arguments/key-argument.js';
+import { checkKey, checkValue, keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
-import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
-import { refusesFailure, SYNTAX_ERROR } from '../errors.js';
-import { changeString } from './change-string.js';
-import { contextOfPlainPut, putPlain, setWithOptions, writeBulkOrNull } from './put-string.js';
-import { readString } from './read-string.js';
+import type { Call, CommandRow, Handler } from '../command.js';
+import { CommandError, caught, fail, SYNTAX_ERROR } from '../command-error.js';
+import { errorOf } from '../errors.js';
+import { oneIfApplied, readString, updateKey } from '../single-key.js';
+import { putPlain, setIfAbsent, setWithOptions } from './put-string.js';
 
 const NEVER = 0;
 const FIRST_OPTION = 2;
@@ -22,48 +21,33 @@ const VALUE_UNKNOWN: Failure = {
 };
 
 const setNx: Handler = (call) => {
-  const { server, slot, connection, args } = call;
-  if (refusesKey(call, args[1]) || refusesValue(call, args[2])) return;
-  const address = connection.addressOf(args[1]);
-  const change: Change = {
-    kind: 'set',
-    condition: 'absent',
-    keepExpiry: false,
-    expiryMs: NEVER,
-    value: args[2],
-    context: contextOfPlainPut(server, address),
-    answersPrevious: false,
-  };
-  connection.session.modify(address, change, undefined, (_state, failure, applied) => {
-    if (refusesFailure(server, slot, failure)) return;
-    slot.out.integer(applied ? 1 : 0);
-    slot.complete();
-  });
+  const address = keyAt(call, 1);
+  checkValue(call, call.args[2]);
+  updateKey(call, setIfAbsent(call.server, address, call.args[2]), oneIfApplied);
 };
 
 function setExHandler(name: string, unit: ExpiryUnit): Handler {
   return (call) => {
-    const { server, slot, args } = call;
-    if (refusesKey(call, args[1]) || refusesValue(call, args[3])) return;
+    const { server, args } = call;
+    checkKey(call, args[1]);
+    checkValue(call, args[3]);
     const expiryMs = positiveExpiryMs({ argument: args[2], unit, isAbsolute: false }, name, server.clock.nowMs());
-    if (typeof expiryMs === 'string') return refuse(server, slot, expiryMs);
     putPlain(call, call.connection.addressOf(args[1]), { tombstone: false, expiryMs, value: args[3] });
   };
 }
 
 const getSet: Handler = (call) => {
   const { args } = call;
-  if (refusesKey(call, args[1]) || refusesValue(call, args[2])) return;
+  checkKey(call, args[1]);
+  checkValue(call, args[2]);
   const options = { condition: 'always', get: true, keepTtl: false, expiryMs: NEVER } as const;
   setWithOptions(call, call.connection.addressOf(args[1]), args[2], options, undefined);
 };
 
 const getDel: Handler = (call) => {
-  const { server, slot, args } = call;
-  if (refusesKey(call, args[1])) return;
-  changeString(call, GETDEL_CHANGE, (value) => {
-    server.statistics.countLookup(value !== undefined);
-    writeBulkOrNull(slot, value);
+  updateKey(call, GETDEL_CHANGE, (_applied, value) => {
+    call.server.statistics.countLookup(value !== undefined);
+    return value;
   });
 };
 
@@ -72,18 +56,18 @@ interface GetExOptions {
   readonly persists: boolean;
 }
 
-/** The options of `GETEX`, or the error. */
-function parseGetExOptions(args: readonly Buffer[]): GetExOptions | string {
+/** The options of `GETEX`. */
+function parseGetExOptions(args: readonly Buffer[]): GetExOptions {
   let said: string | undefined;
   let expiry: GivenExpiry | undefined;
   for (let i = FIRST_OPTION; i < args.length; i++) {
     const word = keyword(args[i]);
     const option = EXPIRY_OPTIONS.get(word);
-    if ((option === undefined && word !== 'PERSIST') || (said ?? word) !== word) return SYNTAX_ERROR;
+    if ((option === undefined && word !== 'PERSIST') || (said ?? word) !== word) fail(SYNTAX_ERROR);
     said = word;
     if (option === undefined) continue;
     i++;
-    if (i >= args.length) return SYNTAX_ERROR;
+    if (i >= args.length) fail(SYNTAX_ERROR);
     // If an option is given twice, the last one counts, as in Redis.
     expiry = { ...option, argument: args[i] };
   }
@@ -91,18 +75,15 @@ function parseGetExOptions(args: readonly Buffer[]): GetExOptions | string {
 }
 
 const getEx: Handler = (call) => {
-  const { server, slot, args } = call;
-  const options = parseGetExOptions(args);
-  if (typeof options === 'string') return refuse(server, slot, options);
+  const { server, args } = call;
+  const { expiry, persists } = parseGetExOptions(args);
   const nowMs = server.clock.nowMs();
-  const expiryMs = options.expiry === undefined ? NEVER : positiveExpiryMs(options.expiry, 'getex', nowMs);
-  if (typeof expiryMs === 'string' || (options.expiry === undefined && !options.persists)) {
-    readString(call, (value) => {
-      // Redis checks the time only if there is something that could expire.
-      if (value !== undefined && typeof expiryMs === 'string') return expiryMs;
-      writeBulkOrNull(slot, value);
-      return undefined;
-    });
+  const expiryMs = expiry === undefined ? NEVER : caught(() => positiveExpiryMs(expiry, 'getex', nowMs));
+  if (expiryMs instanceof CommandError) {
+    // Redis checks the time only if there is something that could expire.
+    readString(call, (value) => value && fail(expiryMs.text));
+  } else if (expiry === undefined && !persists) {
+    readString(call, (value) => value);
   } else if (expiryMs !== NEVER && expiryMs <= nowMs) {
     getDel(call);
   } else {
@@ -112,15 +93,10 @@ const getEx: Handler = (call) => {
 
 /** Returns the value and changes its expiry (absolute, ms; 0: never). All siblings stay, as with `EXPIRE`. */
 function getAndExpire(call: Call, expiryMs: number): void {
-  const { server, slot, connection, args } = call;
-  if (refusesKey(call, args[1])) return;
-  const address = connection.addressOf(args[1]);
-  const change: Change = { kind: 'expire', condition: EXPIRE_IF_STRING, expiryMs };
-  connection.session.modify(address, change, undefined, (_s, failure, applied, value) => {
-    if (refusesFailure(server, slot, failure ?? (applied && value === undefined ? VALUE_UNKNOWN : undefined))) return;
-    server.statistics.countLookup(value !== undefined);
-    writeBulkOrNull(slot, value);
-    slot.complete();
+  updateKey(call, { kind: 'expire', condition: EXPIRE_IF_STRING, expiryMs }, (applied, value) => {
+    if (applied && value === undefined) throw errorOf(VALUE_UNKNOWN);
+    call.server.statistics.countLookup(value !== undefined);
+    return value;
   });
 }
 

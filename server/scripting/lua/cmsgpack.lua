@@ -2,8 +2,7 @@
 local concat, next, select, unpack = table.concat, next, select, unpack
 
 local DEPTH_MAX = 16
--- Values on the stack of a C function, where C code keeps what it has read; and those that Lua's `unpack` can give.
-local STACK_MAX = 8000
+-- The most values that Lua's `unpack` can return.
 local RESULTS_MAX = 7997
 
 local BYTES = {}
@@ -132,91 +131,9 @@ local function pack(...)
   return bytes
 end
 
-local MISSING = 'Missing bytes in input.'
-local BAD_FORMAT = 'Bad data format in input.'
 local TOO_MANY = 'stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)'
-local TOO_DEEP = 'stack overflow (in function mp_decode_to_lua_array)'
-
--- How many bytes of a number or a length follow a code.
-local FOLLOWING = {
-  [0xca] = 4, [0xcb] = 8, [0xcc] = 1, [0xcd] = 2, [0xce] = 4, [0xcf] = 8, [0xd0] = 1, [0xd1] = 2, [0xd2] = 4, [0xd3] = 8,
-  [0xd9] = 1, [0xda] = 2, [0xdb] = 4, [0xdc] = 2, [0xdd] = 4, [0xde] = 2, [0xdf] = 4,
-}
-
-local read
-
--- Each reader gives the value and the place behind it, or an error and nothing.
-local function readString(text, at, length)
-  local behind = at + length
-  if behind > #text + 1 then return MISSING end
-  return sub(text, at, behind - 1), behind
-end
-
-local function readArray(text, at, length, used)
-  if used + 2 > STACK_MAX then return TOO_DEEP end
-  local array, item = {}, nil
-  for index = 1, length do
-    item, at = read(text, at, used + 2)
-    if not at then return item end
-    array[index] = item
-  end
-  return array, at
-end
-
-local function readMap(text, at, length, used)
-  local map, key, item = {}, nil, nil
-  for _ = 1, length do
-    key, at = read(text, at, used + 1)
-    if not at then return key end
-    item, at = read(text, at, used + 2)
-    if not at then return item end
-    -- Lua's own errors, which name no line when C code causes them.
-    if key == nil then error('table index is nil', 0) end
-    if key ~= key then error('table index is NaN', 0) end
-    map[key] = item
-  end
-  return map, at
-end
-
-local function readLong(text, at, code, used)
-  if code == 0xc0 then return nil, at end
-  if code == 0xc2 then return false, at end
-  if code == 0xc3 then return true, at end
-  local size = FOLLOWING[code]
-  if size == nil then return BAD_FORMAT end
-  local behind = at + size
-  if behind > #text + 1 then return MISSING end
-  if size == 8 then
-    local high, low = bytesToWord(text, at, 4), bytesToWord(text, at + 4, 4)
-    if code == 0xcb then return wordsToDouble(high, low), behind end
-    -- Unsigned ones too become a signed number in C.
-    return (high < 2 ^ 31 and high or high - 2 ^ 32) * 2 ^ 32 + low, behind
-  end
-  local word = bytesToWord(text, at, size)
-  if code == 0xca then return wordToFloat(word), behind end
-  if code < 0xd0 then return word, behind end
-  if code < 0xd3 then return word < 2 ^ (8 * size - 1) and word or word - 2 ^ (8 * size), behind end
-  if code < 0xdc then return readString(text, behind, word) end
-  return (code < 0xde and readArray or readMap)(text, behind, word, used)
-end
-
--- `used` counts what C has on its stack at this point.
-function read(text, at, used)
-  local code = byte(text, at)
-  if code == nil then return MISSING end
-  if used >= STACK_MAX then return TOO_MANY end
-  at = at + 1
-  if code < 0x80 then return code, at end
-  if code >= 0xa0 and code < 0xc0 then
-    local last = at + code - 0xa1
-    if last > #text then return MISSING end
-    return sub(text, at, last), last + 1
-  end
-  if code >= 0xe0 then return code - 256, at end
-  if code >= 0xc0 then return readLong(text, at, code, used) end
-  if code >= 0x90 then return readArray(text, at, code - 0x90, used) end
-  return readMap(text, at, code - 0x80, used)
-end
+-- See msgpack-reader.ts.
+local _, read = ...
 
 -- Gives up to `limit` values that begin behind `offset` bytes, after the offset of the next one if `isPart`.
 local function readMany(text, limit, offset, isPart)

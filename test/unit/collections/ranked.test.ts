@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { firstPlace, outerPlace, placeBetween, placesWithin } from '../../../server/collections/places.js';
+import { firstPlace, outerPlace, placeBetween, placeWithin } from '../../../server/collections/places.js';
 import { Ranked } from '../../../server/collections/ranked.js';
 import { byMode } from '../../run-mode.js';
 
@@ -75,3 +75,7 @@ test('places stay short where thousands are inserted before or behind one elemen
   }
   t.true(longest <= 40, `${longest} bytes`);
 });
+
+function placesWithin(place: string, count: number, writer: number): string[] {
+  return count === 1 ? [place] : Array.from({ length: count }, (_, index) => placeWithin(place, index, writer));
+}

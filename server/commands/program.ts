@@ -1,0 +1,130 @@
+/**
+ * Runs commands that make several requests on keys. A program is a plain function on the transaction, or a generator if it may have to pause
+ * or to run without locks. It returns its reply, or throws a `CommandError`.
+ */
+
+import { isGeneratorObject } from 'node:util/types';
+import { type Work, workNow } from '../../cluster/collections/key-command.js';
+import type { Keys, RunWithin } from '../../cluster/executor/keys.js';
+import { toRead } from '../../cluster/executor/locked-key.js';
+import type { Failure } from '../../cluster/failure.js';
+import type { Clock } from '../../cluster/ports/clock.js';
+import { ofPart } from '../../cluster/quorum/outcome.js';
+import type { Address } from '../../cluster/ring/address.js';
+import { ReplyBuffer } from '../resp/reply-buffer.js';
+import { BufferPool } from '../resp/reply-memory.js';
+import { type Call, finish } from './command.js';
+import { CommandError, caught } from './command-error.js';
+import { errorOf } from './errors.js';
+import type { Reply } from './reply.js';
+
+/** A program pauses after this many `yield`s, or this much time. */
+const SLICE_YIELDS_MAX = 1_000;
+const SLICE_US_MAX = 3_000;
+/** The first slice is longer, because a job that pauses may have to restart in a batch of its own. */
+const FIRST_SLICE_US_MAX = 10_000;
+/** A reply with more items is encoded in slices. */
+const REPLY_ITEMS_MAX = 1_000;
+
+/** A bare `yield` allows a pause. A yielded function starts a request, and resumes the program with the response. */
+export type Steps<T> = Generator<((resume: () => void) => void) | undefined, T, undefined>;
+export type Program<T = Reply> = (keys: Keys) => T | Steps<T>;
+
+/** Runs a program as one transaction on `addresses`, and replies after the commit. It may only overwrite the `unread` keys. */
+export function runAtomically(
+  call: Call,
+  addresses: readonly Address[],
+  program: Program,
+  unread: readonly Address[] = [],
+): void {
+  const { server, connection } = call;
+  let result: Reply | CommandError;
+  const run: RunWithin = (keys, end) => {
+    const rollback = keys.savepoint();
+    // A script or an `EXEC` needs the reply at once.
+    const clock = connection.asksCluster ? server.clock : undefined;
+    const ended = (last: Reply | CommandError): void => {
+      result = last;
+      if (last instanceof CommandError && last.failure !== undefined) {
+        if (rollback === undefined) result = errorOf(ofPart(last.failure));
+        else rollback();
+      }
+      end();
+    };
+    runProgram(keys, program, ended, clock);
+  };
+  const wanted = [...unread.map((address) => ({ address, reads: false })), ...addresses.map(toRead)];
+  connection.session.transact(wanted, run, (failure) => finish(call, failure ? errorOf(failure) : result));
+}
+
+/** Runs a program without a transaction of its own, and replies. */
+export function runDirectly(call: Call, program: Program): void {
+  const { session, asksCluster } = call.connection;
+  runProgram(session, program, (result) => finish(call, result), asksCluster ? call.server.clock : undefined);
+}
+
+/** Without a `clock` the program never pauses, so on a transaction `done` is called during this call. */
+export function runProgram<T>(
+  keys: Keys,
+  program: Program<T>,
+  done: (result: T | CommandError) => void,
+  clock?: Clock,
+): void {
+  const started = caught(() => program(keys));
+  if (!isSteps(started)) {
+    done(started);
+    return;
+  }
+  const advance = () => started.next();
+  const runSlice = (sliceUs: number) => {
+    const untilUs = (clock?.monotonicUs() ?? 0) + sliceUs;
+    for (let count = 1; ; count++) {
+      const next = caught(advance);
+      if (next instanceof CommandError) return done(next);
+      if (next.done === true) return done(next.value);
+      if (next.value !== undefined) {
+        // The call and its response both count down. Whichever comes last continues, so the stack does not grow.
+        let pending = 2;
+        next.value(() => {
+          if (--pending === 0) runSlice(sliceUs);
+        });
+        if (--pending > 0) return;
+      } else if (clock !== undefined && (count >= SLICE_YIELDS_MAX || clock.monotonicUs() >= untilUs)) {
+        // No client sees this error, because the job runs again.
+        if (!keys.runsAlone()) return done(new CommandError('ERR the command was interrupted'));
+        setImmediate(runSlice, SLICE_US_MAX);
+        return;
+      }
+    }
+  };
+  runSlice(FIRST_SLICE_US_MAX);
+}
+
+function isSteps<T>(started: T | Steps<T> | CommandError): started is Steps<T> {
+  return typeof started === 'object' && isGeneratorObject(started);
+}
+
+/** Waits for the response to a request, and throws its failure. The program continues without a pause. */
+export function* waitFor<T = void>(
+  request: (done: (failure: Failure | undefined, value: T) => void) => void,
+): Steps<T> {
+  let failed: Failure | undefined;
+  let result: T | undefined;
+  yield (resume) =>
+    request((failure, value) => {
+      failed = failure;
+      result = value;
+      resume();
+    });
+  if (failed !== undefined) throw errorOf(failed);
+  return result as T;
+}
+
+/** A reply of `count` items. A large one is encoded in slices into a separate buffer, and later moved to the slot. */
+export function* largeReply({ slot }: Call, count: number, write: (out: ReplyBuffer) => Work<void>): Work<Reply> {
+  if (count <= REPLY_ITEMS_MAX) return (out) => workNow(write(out));
+  const buffer = new ReplyBuffer(new BufferPool());
+  buffer.resp = slot.out.resp;
+  yield* write(buffer);
+  return (out) => out.append(buffer);
+}

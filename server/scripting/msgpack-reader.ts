@@ -1,0 +1,91 @@
+/** HOT PATH. Decodes MessagePack for `cmsgpack`, from a Lua string straight onto Lua's stack. Job queues pass their options this way. */
+import type { LuaMachine } from './lua-machine.js';
+
+/** The stack limit of the C library, whose error texts these are. */
+const STACK_MAX = 8000;
+const MISSING = 'Missing bytes in input.';
+const BAD_FORMAT = 'Bad data format in input.';
+const TOO_MANY = 'stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)';
+const TOO_DEEP = 'stack overflow (in function mp_decode_to_lua_array)';
+/** Decoding cannot pause, so more values than this count as long work. */
+const VALUES_MAX = 100_000;
+
+/** How many bytes of a number or a length follow each code from 0xc0 on; 0 for constants and unsupported types. */
+const FOLLOWING = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 0, 0, 0, 0, 0, 1, 2, 4, 2, 4, 2, 4];
+
+export class MsgpackReader {
+  #at = 0;
+  #end = 0;
+  #count = 0;
+
+  constructor(
+    private readonly machine: LuaMachine,
+    private readonly takesLong: () => void,
+  ) {}
+
+  /** The Lua function `read(text, position, stackUsed)`. It returns a value and the next position, or only an error. */
+  read(): number {
+    const { machine } = this;
+    const { lua, L } = machine;
+    const start = lua.lua_tolstring(L, 1, 0);
+    this.#at = start + lua.lua_tonumber(L, 2) - 1;
+    this.#end = start + lua.lua_objlen(L, 1);
+    const used = lua.lua_tonumber(L, 3);
+    this.#count = 0;
+    lua.lua_settop(L, 1);
+    const error = this.#push(used);
+    if (error === undefined) machine.pushNumber(this.#at - start + 1);
+    else machine.pushText(error);
+    return error === undefined ? 2 : 1;
+  }
+
+  /** Pushes the next value, or returns an error. `used` counts what the C library would have on its stack. */
+  #push(used: number): string | undefined {
+    const { machine } = this;
+    if (this.#at >= this.#end) return MISSING;
+    if (used >= STACK_MAX) return TOO_MANY;
+    if (++this.#count === VALUES_MAX) this.takesLong();
+    const code = machine.bytes[this.#at++];
+    if (code < 0x80 || code >= 0xe0) return void machine.pushNumber((code << 24) >> 24);
+    if (code < 0xa0) return this.#pushTable(code & 15, code < 0x90, used);
+    if (code < 0xc0) return this.#pushString(code & 31);
+    if (code === 0xc0) return void machine.lua.lua_pushnil(machine.L);
+    if (code === 0xc2 || code === 0xc3) return void machine.lua.lua_pushboolean(machine.L, code & 1);
+    const size = FOLLOWING[code - 0xc0];
+    if (size === 0) return BAD_FORMAT;
+    this.#at += size;
+    if (this.#at > this.#end) return MISSING;
+    const number = numberAt(machine.bytes, this.#at - size, size, code);
+    if (code < 0xd9) return void machine.pushNumber(number);
+    return code < 0xdc ? this.#pushString(number) : this.#pushTable(number, code >= 0xde, used);
+  }
+
+  #pushString(length: number): string | undefined {
+    if (this.#at + length > this.#end) return MISSING;
+    this.machine.lua.lua_pushlstring(this.machine.L, this.#at, length);
+    this.#at += length;
+    return undefined;
+  }
+
+  #pushTable(length: number, isMap: boolean, used: number): string | undefined {
+    const { lua, L } = this.machine;
+    if (!isMap && used + 2 > STACK_MAX) return TOO_DEEP;
+    if (lua.lua_checkstack(L, 4) === 0) return TOO_MANY;
+    // Presizing would change the length of an array with nils, and the order of a map.
+    lua.lua_createtable(L, 0, 0);
+    for (let index = 1; index <= length; index++) {
+      const error = (isMap ? this.#push(used + 1) : undefined) ?? this.#push(used + 2);
+      if (error !== undefined) return error;
+      if (isMap) lua.lua_rawset(L, -3);
+      else lua.lua_rawseti(L, -2, index);
+    }
+    return undefined;
+  }
+}
+
+function numberAt(bytes: Buffer, at: number, size: number, code: number): number {
+  if (code <= 0xcb) return size === 4 ? bytes.readFloatBE(at) : bytes.readDoubleBE(at);
+  // The C library reads unsigned 64-bit integers as signed too.
+  if (size === 8) return Number(bytes.readBigInt64BE(at));
+  return code >= 0xd0 && code <= 0xd2 ? bytes.readIntBE(at, size) : bytes.readUIntBE(at, size);
+}
