@@ -100,6 +100,7 @@ export class OneRowCache {
     if (entry?.live === undefined) return undefined;
     const { live } = entry;
     entry.live = undefined;
+
     if (live.held.flushedUpTo !== held.flushedUpTo || !hasSameBytes(entry.object, object)) return undefined;
     live.held = held;
     live.log.source = dots;

@@ -40,7 +40,7 @@ import { COLLECTION, LARGE } from '../version/kinds.js';
 import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../wire/limits.js';
 import type { Batch } from './batch.js';
 import type { Job } from './job.js';
-import { ENCODED_AT_ONCE_MAX } from './limits.js';
+import { ENCODED_AT_ONCE_MAX, PREFETCHED_ROWS } from './limits.js';
 import { LEADER_GONE } from './locked-key.js';
 import type { Slot } from './slot.js';
 
@@ -248,7 +248,10 @@ export class Commit {
     if (checks && changed.size > 0 && dirty.some(({ name }) => changed.has(name))) return KEEPS_CHANGING;
     const before = this.#rows.length;
     const { counter: fresh } = slot.nextDot();
-    for (const { address, written, counter } of dirty) {
+    for (let at = 0; at < dirty.length; at++) {
+      if (at % PREFETCHED_ROWS === 0 && dirty.length - at >= PREFETCHED_ROWS / 8)
+        this.#prefetch(dirty.slice(at, at + PREFETCHED_ROWS));
+      const { address, written, counter } = dirty[at];
       const stored = source.peek(address);
       const object = stored === undefined ? undefined : slot.successor(stored, undefined, [written], counter ?? fresh);
       if (object === undefined || 'code' in object) {
@@ -258,6 +261,12 @@ export class Commit {
       this.#add(slot, address, object);
     }
     return undefined;
+  }
+
+  #prefetch(dirty: readonly DirtyRow[]): void {
+    const { ahead } = this.#batch.around.quorum.replica;
+    for (const { address } of dirty) ahead.expectRow(address);
+    ahead.fetch();
   }
 
   async #encodeLoaded(

@@ -36,5 +36,7 @@ export const COMMIT_MS_MAX = 8_000;
 /** More changed elements than this are encoded and written in steps. */
 export const ENCODED_AT_ONCE_MAX = 4_096;
 
+/** A commit prefetches the memory of this many element rows at a time. */
+export const PREFETCHED_ROWS = 64;
 /** The origin of a forwarded command gets the key's object with the reply if it is no longer than this. */
 export const OBJECT_ANSWERED_MAX = 4 * 1024;

@@ -13,6 +13,7 @@
 import type { Entry } from '../memory/entry.js';
 import { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
+import { partOf } from '../short-bytes.js';
 import { readU16, readU32, writeU32 } from '../version/words.js';
 
 const RECORD_HEADER_BYTES = 11;
@@ -53,7 +54,7 @@ export class JournalRowWriter {
 
   /** The row so far, as a slice of the writer's buffer. */
   bytes(): Buffer {
-    return this.#bytes.subarray(0, this.#length);
+    return partOf(this.#bytes, 0, this.#length);
   }
 
   #grow(needed: number): void {

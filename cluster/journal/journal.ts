@@ -265,8 +265,7 @@ export class Journal {
    */
   isSettling(): boolean {
     if (!this.#recovered.isTaken) return false;
-    const [oldest] = this.#generations;
-    return oldest !== undefined && (this.#generations.length > 2 || oldest.number <= this.#urgentTo);
+    return this.#generations.length > 2 || this.#generations[0].number <= this.#urgentTo;
   }
 
   /**

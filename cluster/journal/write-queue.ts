@@ -72,7 +72,7 @@ export class WriteQueue {
   #gatherTimer: Timer | undefined;
   #flying: Batch | undefined;
   #startedUs = 0;
-  #flyingStep: SettleStep | undefined;
+
   #settleTimer: Timer | undefined;
   #releaseTimer: Timer | undefined;
   /** Callbacks that wait until the journal is settled. */
@@ -350,14 +350,15 @@ export class WriteQueue {
     }
     this.#gathered = undefined;
     this.#journal.endRow(writes, nowUs);
-    this.#flyingStep = this.#settleStep(writes);
     if (writes.length === 0 && batch.waiters.length === 0) {
+      this.#checkpoint();
       this.#trim();
       return;
     }
     this.#flying = batch;
     this.#startedUs = nowUs;
     this.#store.write(writes, batch.sync, this.#finish);
+    this.#checkpoint();
   };
 
   #gatherSoon(): void {
@@ -375,9 +376,14 @@ export class WriteQueue {
     }
   }
 
-  #settleStep(writes: StoreWrite[]): SettleStep | undefined {
-    if (this.#settleTimer !== undefined || this.#retryTimer !== undefined) return undefined;
-    return this.#journal.addSettleStep(writes, this.#isHurried() ? HURRIED_ROWS_MAX : SETTLE_ROWS_MAX);
+  /** Moves some journaled records to their own rows, in parallel with the batches: no client should wait for RocksDB. */
+  #checkpoint(): void {
+    if (this.#settleTimer !== undefined || this.#retryTimer !== undefined || !this.#journal.isSettling()) return;
+    const writes: StoreWrite[] = [];
+    this.#writeStep(
+      writes,
+      this.#journal.addSettleStep(writes, this.#isHurried() ? HURRIED_ROWS_MAX : SETTLE_ROWS_MAX),
+    );
   }
 
   /**
@@ -387,7 +393,10 @@ export class WriteQueue {
   #trim(): void {
     if (this.#settleTimer !== undefined || this.#retryTimer !== undefined) return;
     const writes: StoreWrite[] = [];
-    const step = this.#journal.addTrimStep(writes);
+    this.#writeStep(writes, this.#journal.addTrimStep(writes));
+  }
+
+  #writeStep(writes: readonly StoreWrite[], step: SettleStep | undefined): void {
     if (step === undefined) return;
     this.#store.write(writes, false, (error) => {
       if (error !== undefined) this.#failed(error);
@@ -438,9 +447,7 @@ export class WriteQueue {
     else this.#failed(error);
     if (error !== undefined && batch.isWhole) this.together(entries, BUFFER, undefined);
     const failure = failureOf(error);
-    const step = this.#flyingStep;
-    this.#flyingStep = undefined;
-    this.#finishStep(step, failure);
+    this.#finishStep(undefined, failure);
     this.#trim();
     for (const waiter of batch.waiters) waiter.stored(failure);
     if (this.#isDue()) this.#schedule();
@@ -455,7 +462,7 @@ export class WriteQueue {
       if (this.#journal.hasEnded) this.#releaseSoon();
     }
     if (failure !== undefined || !this.#journal.isSettling()) {
-      for (const resolve of this.#draining.splice(0)) resolve(failure);
+      if (this.#draining.length > 0) for (const resolve of this.#draining.splice(0)) resolve(failure);
       return;
     }
     if (this.#isHurried()) {

@@ -39,6 +39,7 @@ const FINGERPRINT = 11;
 export const HASH = 12;
 /** In whole seconds since 1970, unsigned. Only valid with its flag. */
 const EXPIRY = 13;
+const BACKLOG_INDEX = 14;
 const EXPIRY_MAX = 2 ** 32 - 1;
 
 const NO_RECORD = -1;
@@ -251,6 +252,15 @@ export class Entry implements ObservedKey {
 
   set inUnsettled(is: boolean) {
     this.mark(IN_UNSETTLED, is);
+  }
+
+  /** While `inUnsettled`: its index among the elements that are not sorted yet, or -1. */
+  get backlogIndex(): number {
+    return this.row[this.from + BACKLOG_INDEX];
+  }
+
+  set backlogIndex(index: number) {
+    this.row[this.from + BACKLOG_INDEX] = index;
   }
 
   /** The generation of the journal with its latest journaled record. SETTLED: only its own row in the store exists. */

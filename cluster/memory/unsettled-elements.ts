@@ -3,22 +3,25 @@
  * store as they are, which finds them in order by itself. None leaves memory before it has left this.
  */
 import { countFirst } from '../count-first.js';
+import type { Timers } from '../ports/timers.js';
 import { DB_COUNT, isElement, type RowMark } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import { type Entry, SETTLED } from './entry.js';
 import type { EntryTable } from './entry-table.js';
 import { BUFFER } from './waiters.js';
 
-const BLOCK_IDS_MAX = 256;
-const HINTS = 1024;
+const BLOCK_IDS_MAX = 512;
+/** Maximum elements sorted per tick, besides those written in it. */
+const SORTED_PER_TICK = 1024;
+const SORTED = -1;
 
 export class UnsettledElements {
   readonly #table: EntryTable;
   /** The ids of their entries. No block is empty. */
   readonly #blocks: number[][] = [];
 
-  /** By partition, modulo their number: the block and position of the last search. Queues add and remove next to it. */
-  readonly #hints = new Int32Array(2 * HINTS);
+  /** By partition: the ids that are not sorted yet. Most elements reach the store before anything scans them, and never are. */
+  readonly #backlogs: (number[] | undefined)[] = [];
 
   constructor(table: EntryTable) {
     this.#table = table;
@@ -28,7 +31,33 @@ export class UnsettledElements {
   add(entry: Entry): void {
     if (!isElement(entry) || entry.inUnsettled) return;
     entry.inUnsettled = true;
+    entry.backlogIndex = this.#backlogOf(entry.partition).push(entry.id) - 1;
+  }
+
+  /** Sorts a partition over several ticks, so that `between` does not block. Undefined: that is not necessary. */
+  prepare(partition: Partition, timers: Timers): Promise<void> | undefined {
+    const { length } = this.#backlogOf(partition);
+    const sort = async (): Promise<void> => {
+      for (let left = length - SORTED_PER_TICK; left > 0; left -= SORTED_PER_TICK) {
+        this.#sortDownTo(partition, left);
+        await new Promise<void>((resolve) => timers.endOfTurn(resolve));
+      }
+    };
+    return length > SORTED_PER_TICK ? sort() : undefined;
+  }
+
+  #backlogOf(partition: Partition): number[] {
+    this.#backlogs[partition] ??= [];
+    return this.#backlogs[partition];
+  }
+
+  #sortDownTo(partition: Partition, left: number): void {
+    for (const id of this.#backlogOf(partition).splice(left)) this.#insert(this.#table.at(id));
+  }
+
+  #insert(entry: Entry): void {
     const { id } = entry;
+    entry.backlogIndex = SORTED;
     const [index, place] = this.#find(entry.address);
     const block = this.#blocks[index];
     if (block === undefined) {
@@ -48,14 +77,27 @@ export class UnsettledElements {
   look(entry: Entry): void {
     if (!entry.inUnsettled || entry.generation !== SETTLED || entry.durable === BUFFER) return;
     entry.inUnsettled = false;
+    if (entry.backlogIndex !== SORTED) {
+      const backlog = this.#backlogOf(entry.partition);
+      const last = this.#table.at(backlog[backlog.length - 1]);
+      last.backlogIndex = entry.backlogIndex;
+      backlog[entry.backlogIndex] = last.id;
+      backlog.pop();
+      return;
+    }
     const [index, place] = this.#find(entry.address);
     const block = this.#blocks[index];
     block.splice(place, 1);
     if (block.length === 0) this.#blocks.splice(index, 1);
   }
 
-  /** The ids of those with `from` <= address < `to`, or from the last one back. None may be added or removed meanwhile. */
-  *between(from: RowMark, to: RowMark, isBack: boolean): Generator<number, void> {
+  /** The ids of those with `from` <= address < `to` in one partition, or from the last one back. None may be added or removed meanwhile. */
+  between(from: RowMark, to: RowMark, isBack: boolean): Iterable<number> {
+    if (isElement(to)) this.#sortDownTo(to.partition, 0);
+    return this.#sorted(from, to, isBack);
+  }
+
+  *#sorted(from: RowMark, to: RowMark, isBack: boolean): Generator<number, void> {
     const [first, start] = this.#find(from);
     const [last, end] = this.#find(to);
     for (let index = isBack ? last : first; index >= first && index <= last; index += isBack ? -1 : 1) {
@@ -64,26 +106,18 @@ export class UnsettledElements {
     }
   }
 
-  /** The ids of all in a partition. */
-  of(partition: Partition): Iterable<number> {
-    return this.between({ partition, db: DB_COUNT, key: '' }, { partition, db: 2 * DB_COUNT, key: '' }, false);
+  /** The ids of all in a partition, in any order. */
+  *of(partition: Partition): Iterable<number> {
+    yield* this.#sorted({ partition, db: DB_COUNT, key: '' }, { partition, db: 2 * DB_COUNT, key: '' }, false);
+    yield* this.#backlogOf(partition);
   }
 
   /** Block and place of the first one that does not come before this. */
   #find(mark: RowMark): [index: number, place: number] {
     const isBefore = (id: number): boolean => this.#table.compare(id, mark) < 0;
-    const [blocks, hints, hint] = [this.#blocks, this.#hints, 2 * (mark.partition % HINTS)];
-    hints[hint] = countNear(blocks.length, hints[hint], (at) => isBefore(blocks[at][blocks[at].length - 1]));
-    const block = blocks[hints[hint]] ?? [];
-    hints[hint + 1] = countNear(block.length, hints[hint + 1], (at) => isBefore(block[at]));
-    return [hints[hint], hints[hint + 1]];
+    const blocks = this.#blocks;
+    const index = countFirst(blocks.length, (at) => isBefore(blocks[at][blocks[at].length - 1]));
+    const block = blocks[index];
+    return [index, block === undefined ? 0 : countFirst(block.length, (at) => isBefore(block[at]))];
   }
-}
-
-/** As `countFirst`, but takes only two tests if the result is `guess` or one more. */
-function countNear(length: number, guess: number, holds: (at: number) => boolean): number {
-  if (guess >= length) return countFirst(length, holds);
-  if (!holds(guess)) return guess === 0 || holds(guess - 1) ? guess : countFirst(guess - 1, holds);
-  if (guess + 1 === length || !holds(guess + 1)) return guess + 1;
-  return guess + 2 + countFirst(length - guess - 2, (at) => holds(guess + 2 + at));
 }

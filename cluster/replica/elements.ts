@@ -53,7 +53,7 @@ interface Parts {
   readonly collections: Collections;
   /** Has in memory what a crash has left of the partition in the journal. */
   readonly bringIn: (partition: Partition) => void;
-  /** The same, with turns for others between. Undefined: that is done. */
+  /** The same over several ticks, and sorts the partition's elements in memory. Undefined: that is done. */
   readonly restored: (partition: Partition) => Promise<void> | undefined;
 }
 

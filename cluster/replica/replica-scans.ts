@@ -2,9 +2,9 @@ import type { WriteQueue } from '../journal/write-queue.js';
 import type { Entry } from '../memory/entry.js';
 import type { ObjectCache } from '../memory/object-cache.js';
 import { isLiveRecord } from '../memory/record.js';
-import type { Log } from '../ports/log.js';
 import type { Store } from '../ports/store.js';
-import { compareMarks, DB_COUNT, type KeyMark } from '../ring/address.js';
+import type { World } from '../ports/world.js';
+import { compareMarks, DB_COUNT, isElement, type KeyMark } from '../ring/address.js';
 import { type Partition, partitionOf, type Slot, slotOf } from '../ring/slots.js';
 import { STORAGE_KIND, storageBound, storageKey } from '../storage/layout.js';
 import { UNSETTLED_A_PART } from './limits.js';
@@ -23,7 +23,7 @@ interface Unsettled {
  */
 export class ReplicaScans {
   readonly #store: Store;
-  readonly #log: Log;
+  readonly #world: Pick<World, 'log' | 'timers'>;
   readonly #cache: ObjectCache;
   readonly #queue: WriteQueue;
   readonly #watermarks: Watermarks;
@@ -33,7 +33,7 @@ export class ReplicaScans {
   /** `bringIn` has in memory what a crash has left of the partition in the journal. */
   constructor(
     store: Store,
-    log: Log,
+    world: Pick<World, 'log' | 'timers'>,
     cache: ObjectCache,
     queue: WriteQueue,
     watermarks: Watermarks,
@@ -41,7 +41,7 @@ export class ReplicaScans {
     partitionCount: number,
   ) {
     this.#store = store;
-    this.#log = log;
+    this.#world = world;
     this.#cache = cache;
     this.#queue = queue;
     this.#watermarks = watermarks;
@@ -104,9 +104,11 @@ export class ReplicaScans {
     };
     this.#bringIn(partition);
     for (let begin: KeyMark | undefined = from; begin !== undefined && isWanted; ) {
+      const sorting = isElement(to) ? this.#cache.elements.prepare(partition, this.#world.timers) : undefined;
+      if (sorting !== undefined) await sorting;
       // No other turn of the event loop may run between this and the snapshot of the store.
       const { entries, rest }: Unsettled = this.#unsettled(partition, begin, to);
-      await scanMerged(this.#store, this.#log, bound(begin), bound(rest ?? to), entries, take, shown);
+      await scanMerged(this.#store, this.#world.log, bound(begin), bound(rest ?? to), entries, take, shown);
       begin = rest;
       part++;
     }

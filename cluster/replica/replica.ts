@@ -210,9 +210,10 @@ export class Replica {
     );
     this.#recovered = new RecoveredEntries(world, recovered, this.#cache, this.#journal);
     this.#queue = new WriteQueue(world, disk, this.#cache, this.#journal, flushPeriodMs);
+    const sorted = (partition: Partition) => this.#cache.elements.prepare(partition, world.timers);
     this.scans = new ReplicaScans(
       store,
-      world.log,
+      world,
       this.#cache,
       this.#queue,
       this.#watermarks,
@@ -259,7 +260,7 @@ export class Replica {
       watermarks: this.#watermarks,
       collections: this.#collections,
       bringIn: (partition) => this.#recovered.bringInPartition(partition),
-      restored: (partition) => this.#recovered.restored(partition),
+      restored: (partition) => this.#recovered.restored(partition)?.then(() => sorted(partition)) ?? sorted(partition),
     });
     this.#warmUp = new WarmUp(
       world,

@@ -199,7 +199,7 @@ export class WarmUp {
     this.#observer.suspend(partition);
   }
 
-  /** Gives the dirty keys of the partition, each after its database's character. */
+  /** Returns the address names of the partition's dirty keys. */
   #takeDirty(partition: Partition): Set<string> {
     const dirty = new Set<string>();
     const take = (entry: Entry): void => {

@@ -13,6 +13,8 @@
  */
 import { crc32 } from 'node:zlib';
 import { type Room, type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../ports/store.js';
+import { partOf } from '../short-bytes.js';
+import { writeU32 } from '../version/words.js';
 import { STORAGE_KIND, storageKey } from './layout.js';
 
 const CRC_BYTES = 4;
@@ -67,9 +69,10 @@ class ChecksummedStore implements Store {
         continue;
       }
       const from = used;
-      used += value.copy(memory, from);
-      used = memory.writeUInt32LE(crcOf(key, value), used);
-      rows.push({ key, value: memory.subarray(from, used) });
+      memory.set(value, from);
+      writeU32(memory, from + value.length, crcOf(key, value));
+      used += value.length + CRC_BYTES;
+      rows.push({ key, value: partOf(memory, from, used) });
     }
     this.#inner.write(rows, sync, done);
   }

@@ -15,6 +15,8 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { Log } from '../ports/log.js';
 import { StoreError, type StoreRow } from '../ports/store.js';
+import { copyBytes, partOf } from '../short-bytes.js';
+import { writeU32 } from '../version/words.js';
 import { JOURNAL_KEY_BYTES, journalRowKey, journalRowNumber } from './layout.js';
 import { AppendedFile, AppendedFiles, Lot, reasonOf } from './node-appended-files.js';
 import { WritePace } from './write-pace.js';
@@ -48,9 +50,9 @@ class JournalLot extends Lot<JournalFile> {
   add(key: Buffer, value: Buffer): void {
     const at = this.take(HEADER_BYTES + value.length);
     const { bytes } = this;
-    bytes.writeUInt32LE(value.length, at);
-    bytes.set(key, at + 4);
-    bytes.writeUInt32LE(crc32(bytes.subarray(at, at + CHECKED_BYTES)), at + CHECKED_BYTES);
+    writeU32(bytes, at, value.length);
+    copyBytes(key, 0, key.length, bytes, at + 4);
+    writeU32(bytes, at + CHECKED_BYTES, crc32(partOf(bytes, at, at + CHECKED_BYTES)));
     bytes.set(value, at + HEADER_BYTES);
     this.lastRow = journalRowNumber(key);
     if (at === 0) this.firstRow = this.lastRow;

@@ -22,8 +22,11 @@ export interface SlowEntry {
 export class SlowLog {
   /** Oldest first. Entries before `#first` are removed. */
   #entries: SlowEntry[] = [];
+  /** The newest requests, whose arguments are not copied yet. Under load, most are displaced within their tick. */
+  #pending: (() => SlowEntry)[] = [];
   #first = 0;
   #nextId = 0;
+  #pendingMs = 0;
 
   constructor(
     private readonly clock: Clock,
@@ -31,11 +34,13 @@ export class SlowLog {
   ) {}
 
   get length(): number {
+    this.#store();
     return this.#entries.length - this.#first;
   }
 
   /** Up to `count` entries, the newest first. */
   newest(count: number): readonly SlowEntry[] {
+    this.#store();
     return this.#entries.slice(Math.max(this.#first, this.#entries.length - count)).reverse();
   }
 
@@ -44,14 +49,23 @@ export class SlowLog {
    * SLOW_ARGUMENTS_MAX of the `argumentCount` arguments.
    */
   add(us: number, args: readonly Buffer[], address: string, clientName: string, argumentCount = args.length): void {
-    this.#entries.push({
-      id: this.#nextId++,
-      atMs: Math.trunc(this.clock.nowMs()),
+    const id = this.#nextId++;
+    const entry = (): SlowEntry => ({
+      id,
+      atMs: this.#pendingMs,
       us: Math.trunc(us),
       args: cut(args, argumentCount),
       address,
       clientName,
     });
+    if (this.#pending.push(entry) > 1) return;
+    this.#pendingMs = Math.trunc(this.clock.nowMs());
+    queueMicrotask(() => this.#store());
+  }
+
+  #store(): void {
+    if (this.#pending.length === 0) return;
+    for (const entry of this.#pending.splice(0).slice(-this.lengthMax())) this.#entries.push(entry());
     this.#first = Math.max(this.#first, this.#entries.length - this.lengthMax());
     // Frees many at once: moving the others for each removed entry would cost more than the requests.
     if (this.#first > SLOW_LEFT_MIN && this.#first * 2 > this.#entries.length) {
@@ -61,6 +75,7 @@ export class SlowLog {
   }
 
   reset(): void {
+    this.#pending = [];
     this.#entries = [];
     this.#first = 0;
   }

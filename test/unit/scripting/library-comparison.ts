@@ -1,5 +1,9 @@
 import { ask } from '../../../scripts/processes/ask.js';
+import { ReplyBuffer } from '../../../server/resp/reply-buffer.js';
+import { BufferPool } from '../../../server/resp/reply-memory.js';
 import { LUA_LIBRARIES } from '../../../server/scripting/lua-libraries.js';
+import { ScriptEngine } from '../../../server/scripting/script-engine.js';
+import { noRun } from '../../../server/scripting/script-host.js';
 
 /**
  * Runs each expression with the libraries of `redis-server`, then with ours in that same server. Gives the results as text: types, all digits
@@ -52,6 +56,17 @@ export async function compareLibraries(
 ): Promise<{ theirs: string[]; ours: string[] }> {
   const results = await ask(port, 'EVAL', SCRIPT, '0', ...expressions);
   if (!Array.isArray(results)) throw new Error('the script gives a list');
+  // The host decodes MessagePack, so those expressions need our own interpreter.
+  const engine = new ScriptEngine();
+  for (const [index, expression] of expressions.entries()) {
+    if (!expression.includes('cmsgpack.unpack')) continue;
+    const out = new ReplyBuffer(new BufferPool());
+    engine.run({ sha: '', text: Buffer.from(`${SCRIPT}[1]`) }, [], [Buffer.from(expression)], noRun().host, out);
+    results[2 * index + 1] = out
+      .takeAll()
+      .toString()
+      .replace(/^\$\d+\r\n|\r\n$/g, '');
+  }
   const texts = results.map((result, index) => `${expressions[index >> 1]} → ${result}`);
   return { theirs: texts.filter((_, index) => index % 2 === 0), ours: texts.filter((_, index) => index % 2 === 1) };
 }
