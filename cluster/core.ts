@@ -64,7 +64,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
     });
     const locking = { quorum, table, large, strict, reader: new KeyReader(quorum, large, options.isUpgraded) };
     const grants = new Grants(locking, peers, self);
-    const remote = new LockClient(quorum, grants, longAnswers, self);
+    const remote = new LockClient(quorum, grants, self);
     const oneRows = new OneRowCache(() => quorum.replica.memoryBytesMax * ONE_ROW_CACHE_SHARE);
     this.#around = { ...locking, oneRows, remote, databases, valueBytesMax, isCache };
     const executor = new Executor(this.#around);

@@ -12,14 +12,17 @@
  * be read. Each page needs a scan. So one is read at a time, when the governor allows it.
  */
 
+import { within } from '../background/deadline.js';
 import type { Governor } from '../background/governor.js';
 import { StoreError } from '../ports/store.js';
 import type { World } from '../ports/world.js';
 import type { Replica } from '../replica/replica.js';
 import { compareMarks, type KeyMark } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+import { readable } from '../wire/byte-fields.js';
+import { decode, encode, fieldsOf, listOf, prefixed, rawOf, TEXT, U8, U32, U64 } from '../wire/codecs.js';
 import type { AnswerQuery } from '../wire/queries.js';
+import { MARK, PARTITION } from '../wire/row-fields.js';
 import { LEAF_SET_BYTES, type LeafKeys, type LeafPage, type LeafRow, LeafSet, readLeafPage } from './leaf-page.js';
 import { ANSWER_WAIT_MS, PAGE_KEYS } from './limits.js';
 import type { MerkleForest } from './merkle-forest.js';
@@ -34,39 +37,26 @@ interface LeafQuestion extends LeafKeys {
   readonly upTo: KeyMark | undefined;
 }
 
+const QUESTION = prefixed(
+  TREE_VERSION,
+  fieldsOf({ n: U8, partition: PARTITION, leaves: rawOf(LEAF_SET_BYTES), after: MARK, upTo: MARK }),
+);
+const ROW = fieldsOf<LeafRow>({ db: U8, key: TEXT, fingerprint: U32, counter: U64, bytes: U32 });
+const ANSWER = prefixed(PAGE, fieldsOf<LeafPage>({ upTo: MARK, rows: listOf(ROW) }));
+
 export function encodeLeafQuestion(
   { n, partition, leaves }: LeafKeys,
   after: KeyMark | undefined,
   upTo: KeyMark | undefined,
 ): Buffer {
-  const fields = new FieldWriter().u8(TREE_VERSION).u8(n).u16(partition);
-  for (const byte of leaves.bytes) fields.u8(byte);
-  writeMark(fields, after);
-  writeMark(fields, upTo);
-  return fields.finish();
+  return encode(QUESTION, { n, partition, leaves: leaves.bytes, after, upTo });
 }
 
 /** Undefined if the answer is invalid. */
 export function decodeLeafAnswer(answer: Buffer): LeafPage | 'busy' | undefined {
-  return reading(() => {
-    const fields = new FieldReader(answer);
-    const status = fields.u8();
-    if (status === BUSY) {
-      fields.end();
-      return 'busy';
-    }
-    if (status !== PAGE) return undefined;
-    const upTo = readMark(fields);
-    const rows: LeafRow[] = [];
-    for (let left = fields.u32(); left > 0; left--) {
-      const row = { ...readPlace(fields), fingerprint: fields.u32(), counter: fields.u64(), bytes: fields.u32() };
-      const last = rows.at(-1);
-      if (last !== undefined && compareMarks(last, row) >= 0) return undefined;
-      rows.push(row);
-    }
-    fields.end();
-    return { rows, upTo };
-  });
+  if (answer.length === 1 && answer[0] === BUSY) return 'busy';
+  const page = readable(() => decode(ANSWER, answer));
+  return page?.rows.every((row, at, rows) => at === 0 || compareMarks(rows[at - 1], row) < 0) ? page : undefined;
 }
 
 /** Answers `QUERY_KIND.leafKeys` from a replica. */
@@ -97,10 +87,10 @@ export class LeafKeyAnswers {
     this.#answering = true;
     try {
       const admitted = await this.#admitted(question.partition);
-      if (admitted === 'late') return answer(Buffer.of(BUSY));
+      if (admitted === 'timeout') return answer(Buffer.of(BUSY));
       if (!admitted) return answer(NOTHING);
       const { after, upTo } = question;
-      answer(encodePage(await readLeafPage(this.#replica, this.#forest, question, after, upTo)));
+      answer(encode(ANSWER, await readLeafPage(this.#replica, this.#forest, question, after, upTo)));
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       answer(NOTHING);
@@ -109,17 +99,10 @@ export class LeafKeyAnswers {
     }
   }
 
-  async #admitted(partition: Partition): Promise<boolean | 'late'> {
+  async #admitted(partition: Partition): Promise<boolean | 'timeout'> {
     this.#admission ??= this.#governor.admit('exchange', pageUnits(this.#forest, partition));
-    const admission = this.#admission;
-    const outcome = await new Promise<boolean | 'late'>((resolve) => {
-      const timer = this.#timers.after(ANSWER_WAIT_MS, () => resolve('late'));
-      void admission.then((go) => {
-        timer.stop();
-        resolve(go);
-      });
-    });
-    if (outcome !== 'late') this.#admission = undefined;
+    const outcome = await within(this.#timers, ANSWER_WAIT_MS, this.#admission);
+    if (outcome !== 'timeout') this.#admission = undefined;
     return outcome;
   }
 }
@@ -129,50 +112,8 @@ export function pageUnits(forest: MerkleForest, partition: Partition): number {
   return Math.min(PAGE_KEYS, forest.keys(partition)) + 1;
 }
 
-function encodePage({ rows, upTo }: LeafPage): Buffer {
-  const fields = new FieldWriter().u8(PAGE);
-  writeMark(fields, upTo);
-  fields.u32(rows.length);
-  for (const { db, key, fingerprint, counter, bytes } of rows) {
-    fields.u8(db).text(key).u32(fingerprint).u64(counter).u32(bytes);
-  }
-  return fields.finish();
-}
-
 function decodeLeafQuestion(forest: MerkleForest, body: Buffer): LeafQuestion | undefined {
-  return reading(() => {
-    const fields = new FieldReader(body);
-    if (fields.u8() !== TREE_VERSION) return undefined;
-    const n = fields.u8();
-    const partition = fields.u16() as Partition;
-    if (partition >= forest.partitionCount) return undefined;
-    const leaves = Buffer.alloc(LEAF_SET_BYTES);
-    for (let i = 0; i < LEAF_SET_BYTES; i++) leaves[i] = fields.u8();
-    const after = readMark(fields);
-    const upTo = readMark(fields);
-    fields.end();
-    return { n, partition, leaves: new LeafSet(leaves), after, upTo };
-  });
-}
-
-function writeMark(fields: FieldWriter, mark: KeyMark | undefined): void {
-  if (mark === undefined) fields.u8(0);
-  else fields.u8(1).u8(mark.db).text(mark.key);
-}
-
-function readMark(fields: FieldReader): KeyMark | undefined {
-  return fields.u8() === 0 ? undefined : readPlace(fields);
-}
-
-function readPlace(fields: FieldReader): KeyMark {
-  return { db: fields.u8(), key: fields.text() };
-}
-
-function reading<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof MalformedFields) return undefined;
-    throw error;
-  }
+  const question = readable(() => decode(QUESTION, body));
+  if (question === undefined || question.partition >= forest.partitionCount) return undefined;
+  return { ...question, leaves: new LeafSet(Buffer.from(question.leaves)) };
 }

@@ -1,8 +1,8 @@
 /** Makes two nodes equal for some keys, with ordinary PUTs and GETs. Whatever they carry is merged. */
 
 import { getFrom, putTo } from '../background/peer-calls.js';
-import { readHeld } from '../handoff/handoff-node.js';
-import { LOG, STORED } from '../replica/replica.js';
+import { mergeRow, readHeld } from '../background/replica-calls.js';
+import { LOG } from '../replica/replica.js';
 import { Address, compareMarks, type KeyMark } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import { highestCounter, versionFingerprint } from '../version/encoded.js';
@@ -95,11 +95,7 @@ async function pull(node: ExchangeNode, peer: Peer, address: Address): Promise<R
   if (object === 'same' || object === 'nothing') return 'nothing to do';
   if (typeof object === 'string') return 'failed';
   hybridClock.observe(highestCounter(object));
-  const merged = await new Promise<boolean>((resolve) => {
-    const waiter = { stored: (failure: unknown) => resolve(failure === undefined) };
-    if (replica.merge(address, object, LOG, waiter) === STORED) resolve(true);
-  });
-  if (!merged) return 'failed';
+  if (!(await mergeRow(replica, address, object, LOG))) return 'failed';
   const now = await readHeld(replica, address);
   if (now === null || now === 'unreadable' || versionFingerprint(now) === versionFingerprint(object)) return 'pulled';
   return (await putTo(peer, address, now, LOG)) ? 'pulled' : 'failed';

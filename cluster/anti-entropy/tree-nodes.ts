@@ -10,8 +10,10 @@
  */
 
 import type { Partition } from '../ring/slots.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+import { readable } from '../wire/byte-fields.js';
+import { type Codec, decode, encode, fieldsOf, listOf, prefixed, U8, U16, where } from '../wire/codecs.js';
 import type { AnswerQuery } from '../wire/queries.js';
+import { PARTITION } from '../wire/row-fields.js';
 import { TREE_NODES_MAX } from './limits.js';
 import type { MerkleForest } from './merkle-forest.js';
 import { FANOUT, HASH_BYTES, LEAF_COUNT, TREE_VERSION } from './merkle-tree.js';
@@ -37,6 +39,9 @@ export interface TreeNodes {
 
 const HASHES: Record<What, number> = { [ROOT]: 1, [INNERS]: FANOUT, [LEAVES]: FANOUT, [LEAF]: 1 };
 const INDEXES: Record<What, number> = { [ROOT]: 1, [INNERS]: 1, [LEAVES]: FANOUT, [LEAF]: LEAF_COUNT };
+const WHAT = where(U8 as Codec<What>, (what) => what in HASHES, 'a level of a tree is not known');
+const NODES = fieldsOf<TreeNodes>({ n: U8, what: WHAT, partition: PARTITION, index: U16 });
+const QUESTION = prefixed(TREE_VERSION, listOf(NODES, U16));
 const NOTHING = Buffer.alloc(0);
 
 /** The hashes of these nodes in this node's forest, 8 bytes each. */
@@ -56,9 +61,7 @@ export function hashesOf(forest: MerkleForest, { n, partition, what, index }: Tr
 
 /** The question for these nodes, at most TREE_NODES_MAX. */
 export function encodeTreeQuestion(asked: readonly TreeNodes[]): Buffer {
-  const fields = new FieldWriter().u8(TREE_VERSION).u16(asked.length);
-  for (const { n, partition, what, index } of asked) fields.u8(n).u8(what).u16(partition).u16(index);
-  return fields.finish();
+  return encode(QUESTION, asked);
 }
 
 /** The answer for each node; undefined if its tree can't be used. Undefined as a whole if the answer is invalid. */
@@ -84,8 +87,10 @@ export function answerTreeNodes(forest: MerkleForest): AnswerQuery {
 }
 
 function answerTo(forest: MerkleForest, body: Buffer): Buffer {
-  const asked = decodeTreeQuestion(forest, body);
-  if (asked === undefined) return NOTHING;
+  const asked = readable(() => decode(QUESTION, body));
+  if (asked === undefined || asked.length > TREE_NODES_MAX) return NOTHING;
+  if (asked.some(({ partition, what, index }) => partition >= forest.partitionCount || index >= INDEXES[what]))
+    return NOTHING;
   const parts: Buffer[] = [];
   for (const nodes of asked) {
     const isUsable = forest.isBuilt(nodes.partition) && forest.ns.includes(nodes.n);
@@ -93,31 +98,4 @@ function answerTo(forest: MerkleForest, body: Buffer): Buffer {
     if (isUsable) parts.push(hashesOf(forest, nodes));
   }
   return Buffer.concat(parts);
-}
-
-function decodeTreeQuestion(forest: MerkleForest, body: Buffer): TreeNodes[] | undefined {
-  try {
-    const fields = new FieldReader(body);
-    if (fields.u8() !== TREE_VERSION) return undefined;
-    const count = fields.u16();
-    if (count > TREE_NODES_MAX) return undefined;
-    const asked: TreeNodes[] = [];
-    for (let i = 0; i < count; i++) {
-      const n = fields.u8();
-      const what = fields.u8();
-      const partition = fields.u16() as Partition;
-      const index = fields.u16();
-      if (!isWhat(what) || partition >= forest.partitionCount || index >= INDEXES[what]) return undefined;
-      asked.push({ n, partition, what, index });
-    }
-    fields.end();
-    return asked;
-  } catch (error) {
-    if (error instanceof MalformedFields) return undefined;
-    throw error;
-  }
-}
-
-function isWhat(value: number): value is What {
-  return value in HASHES;
 }

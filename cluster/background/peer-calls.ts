@@ -6,7 +6,7 @@ import type { Durability } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { objectLength } from '../version/encoded.js';
-import type { Peer, ReplyHandler } from '../wire/peer.js';
+import type { GetHandler, Peer, PutHandler, QueryHandler } from '../wire/peer.js';
 
 /** Why a peer gave no answer; see `ReplyHandler.failed`. */
 export type CallFault = 'unreachable' | 'timeout' | 'refused';
@@ -17,7 +17,7 @@ export type PeerCopy = 'same' | 'nothing' | Buffer;
 /** Sends `object` to a peer. Returns whether the peer has merged it as safely as asked. Bytes may follow the object. */
 export function putTo(peer: Peer, address: Address, object: ObjectBytes, durability: Durability): Promise<boolean> {
   return new Promise((resolve) => {
-    const handler = answering({ putReplied: (_peer, status) => resolve(status === 0), failed: () => resolve(false) });
+    const handler: PutHandler = { putReplied: (_peer, status) => resolve(status === 0), failed: () => resolve(false) };
     peer.put(handler, address, durability, object, objectLength(object));
   });
 }
@@ -25,11 +25,11 @@ export function putTo(peer: Peer, address: Address, object: ObjectBytes, durabil
 /** Asks a peer for its copy. `fingerprint`: that of the own version, or 0 if there is none. */
 export function getFrom(peer: Peer, address: Address, fingerprint: number): Promise<PeerCopy | CallFault> {
   return new Promise((resolve) => {
-    const handler = answering({
+    const handler: GetHandler = {
       getReplied: (_peer, same, object) =>
         resolve(same ? 'same' : object === undefined ? 'nothing' : Buffer.from(object)),
       failed: (_peer, reason) => resolve(reason),
-    });
+    };
     peer.get(handler, address, fingerprint);
   });
 }
@@ -42,23 +42,10 @@ export function ask(peer: Peer, kind: number, body: Buffer): Promise<Buffer | Ca
 /** As `ask`, with all bytes of a question or of an operation. */
 export function askWith(peer: Peer, by: 'query' | 'forward', body: Buffer): Promise<Buffer | CallFault> {
   return new Promise((resolve) => {
-    const handler = answering({
+    const handler: QueryHandler = {
       forwardReplied: (_peer, reply) => resolve(Buffer.from(reply)),
       failed: (_peer, reason) => resolve(reason),
-    });
+    };
     peer[by](handler, body);
   });
-}
-
-function answering(handler: Partial<ReplyHandler>): ReplyHandler {
-  const unexpected = (): never => {
-    throw new Error('a request was answered as one of another kind');
-  };
-  return {
-    putReplied: unexpected,
-    getReplied: unexpected,
-    forwardReplied: unexpected,
-    failed: unexpected,
-    ...handler,
-  };
 }

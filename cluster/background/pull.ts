@@ -17,9 +17,10 @@ import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 import { objectFault } from '../version/codec.js';
 import { objectLength } from '../version/encoded.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+import { FieldWriter, readFields } from '../wire/byte-fields.js';
 import type { Peer } from '../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
+import { MARK } from '../wire/row-fields.js';
 import { PULL_BYTES_MAX, PULL_LOOKED_MAX, PULL_ROWS_MAX } from './limits.js';
 import { ask } from './peer-calls.js';
 
@@ -156,15 +157,14 @@ function headerOf(end: KeyMark | undefined, n: number | undefined): Buffer {
 
 function question(partition: Partition, after: KeyMark | undefined, n: number | undefined): Buffer {
   const writer = new FieldWriter().u16(partition);
-  if (after === undefined) writer.u8(0);
-  else writer.u8(1).u8(after.db).text(after.key);
+  MARK.write(writer, after);
   return (n === undefined ? writer : writer.u8(n)).finish();
 }
 
 function readQuestion(body: Buffer, partitionCount: number): PullQuestion | undefined {
-  return readWhole(body, (reader) => {
+  return readFields(body, (reader) => {
     const partition = reader.u16() as Partition;
-    const after = reader.u8() === 0 ? undefined : { db: reader.u8(), key: reader.text() };
+    const after = MARK.read(reader);
     const n = reader.isAtEnd() ? undefined : reader.u8();
     reader.end();
     return partition < partitionCount ? { partition, after, n } : undefined;
@@ -172,7 +172,7 @@ function readQuestion(body: Buffer, partitionCount: number): PullQuestion | unde
 }
 
 function readAnswer(answer: Buffer, partition: Partition): PulledPage | undefined {
-  return readWhole(answer, (reader) => {
+  return readFields(answer, (reader) => {
     const more = reader.u8();
     const mark = more === BEHIND_MARK ? { db: reader.u8(), key: reader.text() } : undefined;
     const rows: PulledRow[] = [];
@@ -183,13 +183,4 @@ function readAnswer(answer: Buffer, partition: Partition): PulledPage | undefine
     }
     return { rows, next: more === BEHIND_LAST_ROW ? rows.at(-1)?.address : mark };
   });
-}
-
-function readWhole<T>(bytes: Buffer, read: (reader: FieldReader) => T | undefined): T | undefined {
-  try {
-    return read(new FieldReader(bytes));
-  } catch (error) {
-    if (error instanceof MalformedFields) return undefined;
-    throw error;
-  }
 }

@@ -12,7 +12,7 @@
  * Readers pass over what follows.
  */
 import { COUNTER_MAX, type HybridClock, LEAPS_MAX, type Leap } from '../version/hybrid-clock.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+import { type FieldReader, FieldWriter, MalformedFields, readFields } from '../wire/byte-fields.js';
 import type { WireOptions } from '../wire/wire-options.js';
 
 const TIME_BYTES = 9;
@@ -39,12 +39,12 @@ export function encodeClocks(wallMs: number, clock: HybridClock): Buffer {
 
 /** Undefined: the bytes are none. */
 export function decodeTime(bytes: Buffer): ToldTime | undefined {
-  return read(bytes, readTime);
+  return readFields(bytes, readTime);
 }
 
 /** Undefined: the bytes are none. */
 export function decodeClocks(bytes: Buffer): ToldClocks | undefined {
-  return read(bytes, (reader) => ({ wallUs: reader.u64(), ...readTime(reader) }));
+  return readFields(bytes, (reader) => ({ wallUs: reader.u64(), ...readTime(reader) }));
 }
 
 /** Tells the time in handshakes, and follows that of others. `met` is called after each, before anything else comes over the link. */
@@ -73,13 +73,4 @@ function readTime(reader: FieldReader): ToldTime {
   const leaps = Array.from({ length: count }, () => ({ from: reader.u64(), to: reader.u64() }));
   if (leaps.some(({ from, to }) => from > to || to > us)) throw new MalformedFields('a leap is impossible');
   return { us, leaps };
-}
-
-function read<T>(bytes: Buffer, take: (reader: FieldReader) => T): T | undefined {
-  try {
-    return take(new FieldReader(bytes));
-  } catch (error) {
-    if (error instanceof MalformedFields) return undefined;
-    throw error;
-  }
 }

@@ -4,19 +4,17 @@
  */
 
 import { ask, getFrom, putTo } from '../background/peer-calls.js';
+import { mergeRow, readHeld } from '../background/replica-calls.js';
 import type { Summary } from '../census/tally.js';
-import type { Failure } from '../failure.js';
 import { inParts } from '../in-parts.js';
 import type { Target } from '../placement/target.js';
-import { StoreError } from '../ports/store.js';
 import { sleep } from '../ports/timers.js';
 import type { QuorumDependencies, ReadDependencies } from '../quorum/dependencies.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { encodeSameQuestion, type HeldVersion, isSame as isSameVersion } from '../quorum/same-versions.js';
-import { BUFFER, STORED } from '../replica/replica.js';
+import { BUFFER } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
 import { versionFingerprint } from '../version/encoded.js';
-import { MalformedFields } from '../wire/byte-fields.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { hiddenBy } from './element-rows.js';
@@ -29,17 +27,8 @@ import {
   EXCHANGED_AT_ONCE,
   NAMES_A_PAGE,
 } from './limits.js';
-import { loadRows } from './row-source.js';
-import {
-  decodeMissed,
-  decodeNames,
-  decodeSummary,
-  encodeQuestion,
-  type MissedRows,
-  type NamedVersion,
-} from './summary-message.js';
-
-const NONE_MISSED: MissedRows = { next: 0, rows: [] };
+import { loadRows, storeFailure } from './row-source.js';
+import { MISSED, NAMES, queryCollection, SUMMARY } from './summary-message.js';
 
 export class Agreement {
   readonly #node: QuorumDependencies;
@@ -166,29 +155,21 @@ export class Agreement {
   }
 
   async #catchUpWith(peer: Peer, address: Address): Promise<number> {
-    const { hints, routes } = this.#node;
+    const { hints, replica, routes } = this.#node;
     const missed = hints.missedElements(peer.id, address);
     for (const some of inParts(missed, EXCHANGED_AT_ONCE)) {
       await Promise.all(some.map((row) => this.#exchangeRow(peer, row)));
     }
     let count = missed.length;
     for (let from = 0; ; ) {
-      const question = encodeQuestion({ kind: 'missed', owner: address, from }, routes.partitionCount);
-      const answer = await ask(peer, QUERY_KIND.collection, question);
-      const { next, rows } = typeof answer === 'string' ? NONE_MISSED : readMissed(answer);
-      await Promise.all(rows.map(({ name, object }) => this.#merged(address.element(name), object)));
+      const answer = await queryCollection(peer, routes, { kind: 'missed', owner: address, from }, MISSED);
+      if (typeof answer === 'string') return count;
+      const { next, rows } = answer;
+      await Promise.all(rows.map(({ name, object }) => mergeRow(replica, address.element(name), object, BUFFER)));
       count += rows.length;
       if (next === 0) return count;
       from = next;
     }
-  }
-
-  /** Resolves to whether the own replica has taken the object. A row that is not in memory has to be read first. */
-  #merged(row: Address, object: Buffer): Promise<boolean> {
-    return new Promise((resolve) => {
-      const stored = (failure: Failure | undefined): void => resolve(failure === undefined);
-      if (this.#node.replica.merge(row, object, BUFFER, { stored }) === STORED) resolve(true);
-    });
   }
 
   /** Brings both replicas what only the other one has. */
@@ -198,10 +179,8 @@ export class Agreement {
     await this.#exchangeRow(peer, address);
     let from = '';
     for (;;) {
-      const question = encodeQuestion({ kind: 'names', owner: address, from }, routes.partitionCount);
-      const answer = await ask(peer, QUERY_KIND.collection, question);
-      if (typeof answer === 'string' || answer.length === 0) return;
-      const theirs = readNames(answer);
+      const theirs = await queryCollection(peer, routes, { kind: 'names', owner: address, from }, NAMES);
+      if (typeof theirs === 'string') return;
       const isLast = theirs.length < NAMES_A_PAGE;
       const to = isLast ? undefined : `${theirs.at(-1)?.name}\0`;
       const range = { from, ...(to !== undefined && { to }), isShown: true, most: Number.POSITIVE_INFINITY };
@@ -213,8 +192,7 @@ export class Agreement {
         others.delete(name);
       }
       differing.push(...others.keys());
-      for (let at = 0; at < differing.length; at += EXCHANGED_AT_ONCE) {
-        const some = differing.slice(at, at + EXCHANGED_AT_ONCE);
+      for (const some of inParts(differing, EXCHANGED_AT_ONCE)) {
         await Promise.all(some.map((name) => this.#exchangeRow(peer, address.element(name))));
       }
       if (to === undefined) return;
@@ -225,13 +203,12 @@ export class Agreement {
   /** Resolves to whether this node has what the peer has of the row. */
   async #exchangeRow(peer: Peer, row: Address): Promise<boolean> {
     const { replica } = this.#node;
-    const load = (): Promise<void> => new Promise((resolve) => replica.load(row, { loaded: () => resolve() }));
-    if (replica.peek(row) === undefined) await load();
+    if (replica.peek(row) === undefined) await readHeld(replica, row);
     const held = replica.peek(row);
     const copy = await getFrom(peer, row, held ? versionFingerprint(held) : 0);
     if (copy === 'same') return true;
     if (copy !== 'nothing' && !Buffer.isBuffer(copy)) return false;
-    if (copy !== 'nothing' && !(await this.#merged(row, copy))) return false;
+    if (copy !== 'nothing' && !(await mergeRow(replica, row, copy, BUFFER))) return false;
     const joined = replica.peek(row);
     if (joined === undefined || joined === null) return true;
     // Where this node lacked something, they have all of it already.
@@ -247,24 +224,6 @@ export function hideByOwnHead({ replica, world }: ReadDependencies, owner: Addre
   if (hidden !== undefined) replica.elements.hide(owner, hidden);
 }
 
-function readMissed(answer: Buffer): MissedRows {
-  try {
-    return decodeMissed(answer);
-  } catch (error) {
-    if (error instanceof MalformedFields) return NONE_MISSED;
-    throw error;
-  }
-}
-
-function readNames(answer: Buffer): NamedVersion[] {
-  try {
-    return decodeNames(answer);
-  } catch (error) {
-    if (error instanceof MalformedFields) return [];
-    throw error;
-  }
-}
-
 /**
  * What a replica has of the elements of a collection. Undefined: it gives no answer now. 'late': it may still count them. With a million rows that
  * takes longer than a request may.
@@ -275,18 +234,12 @@ export async function summaryAt(
   owner: Address,
 ): Promise<Summary | 'late' | undefined> {
   if (peer === undefined) {
-    return replica.elements.summary(owner).catch((error: unknown) => {
-      if (error instanceof StoreError) return undefined;
-      throw error;
-    });
+    const summary = await replica.elements.summary(owner).catch(storeFailure);
+    return 'code' in summary ? undefined : summary;
   }
-  const answer = await ask(
-    peer,
-    QUERY_KIND.collection,
-    encodeQuestion({ kind: 'summary', owner }, routes.partitionCount),
-  );
+  const answer = await queryCollection(peer, routes, { kind: 'summary', owner }, SUMMARY);
   if (answer === 'timeout') return 'late';
-  return typeof answer === 'string' || answer.length === 0 ? undefined : decodeSummary(answer);
+  return typeof answer === 'string' ? undefined : answer;
 }
 
 export function isSameSummary(a: Summary, b: Summary | 'late' | undefined): boolean {

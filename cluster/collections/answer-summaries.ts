@@ -1,23 +1,19 @@
 /** Answers what the leads of large collections ask. */
 
-import { StoreError } from '../ports/store.js';
+import type { Failure } from '../failure.js';
 import type { ReadDependencies } from '../quorum/dependencies.js';
 import { whenKnown } from '../replica/when-known.js';
 import { elementName } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { objectLength, versionFingerprint } from '../version/encoded.js';
-import { MalformedFields } from '../wire/byte-fields.js';
+import { readable } from '../wire/byte-fields.js';
+import { decode, encode } from '../wire/codecs.js';
 import type { AnswerQuery } from '../wire/queries.js';
 import { hideByOwnHead } from './agreement.js';
 import type { Preloading } from './background-work.js';
 import { MISSED_BYTES, MISSED_ROWS, NAMES_A_PAGE } from './limits.js';
-import {
-  type CollectionQuestion,
-  decodeQuestion,
-  encodeMissed,
-  encodeNames,
-  encodeSummary,
-} from './summary-message.js';
+import { storeFailure } from './row-source.js';
+import { type CollectionQuery, collectionQuery, MISSED, NAMES, SUMMARY } from './summary-message.js';
 
 const NOTHING = Buffer.alloc(0);
 
@@ -27,36 +23,19 @@ export function answerSummaries(
   answerPiece: (id: number, from: number) => Buffer,
 ): AnswerQuery {
   return (from, body, answer) => {
-    let question: CollectionQuestion;
-    try {
-      question = decodeQuestion(body, node.routes.partitionCount);
-    } catch (error) {
-      if (!(error instanceof MalformedFields)) throw error;
-      answer(NOTHING);
-      return;
+    const question = readable(() => decode(collectionQuery(node.routes.partitionCount), body));
+    switch (question?.kind) {
+      case 'summary':
+      case 'names':
+        return answerOfRows(node, question, answer);
+      case 'missed':
+        return answerMissed(node, from, question, answer);
+      case 'rest':
+        return answer(answerPiece(question.id, question.from));
+      case 'ahead':
+        preloader.preload(question.owner);
     }
-    if (question.kind === 'rest') {
-      answer(answerPiece(question.id, question.from));
-      return;
-    }
-    const { replica } = node;
-    const { kind, owner } = question;
-    if (question.kind === 'missed') {
-      answerMissed(node, from, question, answer);
-      return;
-    }
-    if (question.kind === 'ahead') preloader.preload(owner);
-    if (question.kind === 'ahead' || !replica.serves(owner.partition)) {
-      answer(NOTHING);
-      return;
-    }
-    whenKnown(replica, [owner], (failure) => {
-      if (failure === undefined) hideByOwnHead(node, owner);
-      const summary = kind === 'summary' ? replica.elements.knownSummary(owner) : undefined;
-      if (failure !== undefined) answer(NOTHING);
-      else if (summary !== undefined) answer(encodeSummary(summary));
-      else void answerLater(node, question).then(answer);
-    });
+    answer(NOTHING);
   };
 }
 
@@ -64,7 +43,7 @@ export function answerSummaries(
 function answerMissed(
   { hints, replica }: ReadDependencies,
   asker: NodeId,
-  { owner, from }: Extract<CollectionQuestion, { kind: 'missed' }>,
+  { owner, from }: Extract<CollectionQuery, { kind: 'missed' }>,
   answer: (reply: Buffer) => void,
 ): void {
   // The newest come first: meanwhile the oldest are delivered, and leave the list.
@@ -81,24 +60,31 @@ function answerMissed(
       const object = replica.peek(some[looked]);
       if (object === null || object === undefined) continue;
       bytes += objectLength(object);
-      rows.push({ name: elementName(some[looked]), object: object.subarray(0, objectLength(object)) });
+      rows.push({ name: elementName(some[looked]), object });
     }
     const next = from + looked;
-    answer(encodeMissed({ next: next < missed.length ? next : 0, rows }));
+    answer(encode(MISSED, { next: next < missed.length ? next : 0, rows }));
   });
 }
 
-async function answerLater(
-  { replica }: ReadDependencies,
-  question: Extract<CollectionQuestion, { kind: 'summary' | 'names' }>,
-): Promise<Buffer> {
-  const { elements } = replica;
-  try {
-    if (question.kind === 'summary') return encodeSummary(await elements.summary(question.owner));
-    const page = await elements.read(question.owner, { from: question.from, isShown: true, most: NAMES_A_PAGE });
-    return encodeNames(page.map(({ name, object }) => ({ name, fingerprint: versionFingerprint(object) })));
-  } catch (error) {
-    if (!(error instanceof StoreError)) throw error;
-    return NOTHING;
-  }
+function answerOfRows(
+  node: ReadDependencies,
+  question: Extract<CollectionQuery, { kind: 'summary' | 'names' }>,
+  answer: (reply: Buffer) => void,
+): void {
+  const { replica } = node;
+  const { owner } = question;
+  const read = async (): Promise<Buffer> => {
+    if (question.kind === 'summary') return encode(SUMMARY, await replica.elements.summary(owner));
+    const page = await replica.elements.read(owner, { from: question.from, isShown: true, most: NAMES_A_PAGE });
+    const names = page.map(({ name, object }) => ({ name, fingerprint: versionFingerprint(object) }));
+    return encode(NAMES, names);
+  };
+  const loaded = async (failure: Failure | undefined): Promise<void> => {
+    if (failure === undefined) hideByOwnHead(node, owner);
+    const response = failure ?? (await read().catch(storeFailure));
+    answer('code' in response ? NOTHING : response);
+  };
+  if (replica.serves(owner.partition)) whenKnown(replica, [owner], loaded);
+  else answer(NOTHING);
 }

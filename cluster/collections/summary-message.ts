@@ -12,120 +12,57 @@
  *   owner     db u8 | slot u16 | key               name, from, key: length u32 and that many bytes
  * ```
  */
+
+import { ask, type CallFault } from '../background/peer-calls.js';
 import type { Summary } from '../census/tally.js';
-import { Address, DB_COUNT } from '../ring/address.js';
-import { partitionOf, SLOT_COUNT, type Slot, slotsOf } from '../ring/slots.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+import type { Routes } from '../placement/routes.js';
+import { DB_COUNT } from '../ring/address.js';
+import { readFields } from '../wire/byte-fields.js';
+import {
+  type Codec,
+  encode,
+  fieldsOf,
+  oneOf,
+  prefixed,
+  restOf,
+  TEXT,
+  U32,
+  U64,
+  type ValueOf,
+  where,
+} from '../wire/codecs.js';
+import type { Peer } from '../wire/peer.js';
+import { QUERY_KIND } from '../wire/queries.js';
+import { OBJECT, withAddresses } from '../wire/row-fields.js';
 
-export type CollectionQuestion =
-  | { readonly kind: 'summary'; readonly owner: Address }
-  | { readonly kind: 'ahead'; readonly owner: Address }
-  | { readonly kind: 'names'; readonly owner: Address; readonly from: string }
-  | { readonly kind: 'missed'; readonly owner: Address; readonly from: number }
-  | { readonly kind: 'rest'; readonly id: number; readonly from: number };
+export const SUMMARY = fieldsOf<Summary>({ count: U32, sum: U32 });
+export const ELEMENT_ROW = fieldsOf({ name: TEXT, object: OBJECT });
+export const NAMES = prefixed(1, restOf(fieldsOf({ name: TEXT, fingerprint: U32 })));
+export const MISSED = fieldsOf({ next: U32, rows: restOf(ELEMENT_ROW) });
 
-/** An element that lives, and the fingerprint of its version. */
-export interface NamedVersion {
-  readonly name: string;
-  readonly fingerprint: number;
-}
+const rest = [3, { id: U64, from: U64 }] as const;
+export const REST_QUERY = oneOf('kind', { rest });
 
-const CODES = { summary: 1, names: 2, rest: 3, missed: 4, ahead: 5 } as const;
+export const collectionQuery = withAddresses((address) => {
+  const owner = where(address, ({ db }) => db < DB_COUNT, 'a database does not exist');
+  return oneOf('kind', {
+    summary: [1, { owner }],
+    names: [2, { owner, from: TEXT }],
+    rest,
+    missed: [4, { owner, from: U32 }],
+    ahead: [5, { owner }],
+  });
+});
 
-export function encodeRestQuestion(id: number, from: number): Buffer {
-  return new FieldWriter(17).u8(CODES.rest).u64(id).u64(from).finish();
-}
+export type CollectionQuery = ValueOf<ReturnType<typeof collectionQuery>>;
 
-export function encodeQuestion(
-  question: Exclude<CollectionQuestion, { kind: 'rest' }>,
-  partitionCount: number,
-): Buffer {
-  const { partition, db, key } = question.owner;
-  const writer = new FieldWriter(16 + key.length)
-    .u8(CODES[question.kind])
-    .u8(db)
-    .u16(slotsOf(partition, partitionCount).first)
-    .text(key);
-  if (question.kind === 'names') writer.text(question.from);
-  if (question.kind === 'missed') writer.u32(question.from);
-  return writer.finish();
-}
-
-/** Throws `MalformedFields`. */
-export function decodeQuestion(body: Buffer, partitionCount: number): CollectionQuestion {
-  const reader = new FieldReader(body);
-  const code = reader.u8();
-  if (code === CODES.rest) {
-    const rest = { kind: 'rest', id: reader.u64(), from: reader.u64() } as const;
-    reader.end();
-    return rest;
-  }
-  const [db, slot] = [reader.u8(), reader.u16() as Slot];
-  if (db >= DB_COUNT || slot >= SLOT_COUNT) throw new MalformedFields('a collection is nowhere');
-  const owner = new Address(partitionOf(slot, partitionCount), db, reader.text());
-  const question = questionAbout(owner, code, reader);
-  reader.end();
-  return question;
-}
-
-function questionAbout(owner: Address, code: number, reader: FieldReader): CollectionQuestion {
-  switch (code) {
-    case CODES.summary:
-      return { kind: 'summary', owner };
-    case CODES.ahead:
-      return { kind: 'ahead', owner };
-    case CODES.names:
-      return { kind: 'names', owner, from: reader.text() };
-    case CODES.missed:
-      return { kind: 'missed', owner, from: reader.u32() };
-    default:
-      throw new MalformedFields(`question ${code} is not known`);
-  }
-}
-
-export function encodeSummary({ count, sum }: Summary): Buffer {
-  return new FieldWriter(8).u32(count).u32(sum).finish();
-}
-
-/** Throws `MalformedFields`. */
-export function decodeSummary(answer: Buffer): Summary {
-  const reader = new FieldReader(answer);
-  return { count: reader.u32(), sum: reader.u32() };
-}
-
-export function encodeNames(names: readonly NamedVersion[]): Buffer {
-  const writer = new FieldWriter(32 * names.length + 1).u8(1);
-  for (const { name, fingerprint } of names) writer.text(name).u32(fingerprint);
-  return writer.finish();
-}
-
-/** Throws `MalformedFields`. */
-export function decodeNames(answer: Buffer): NamedVersion[] {
-  const reader = new FieldReader(answer);
-  reader.u8();
-  const names: NamedVersion[] = [];
-  while (!reader.isAtEnd()) names.push({ name: reader.text(), fingerprint: reader.u32() });
-  return names;
-}
-
-/** Some of the rows that a node has missed. */
-export interface MissedRows {
-  /** Where the next ones begin; 0: there are none. */
-  readonly next: number;
-  readonly rows: readonly { readonly name: string; readonly object: Buffer }[];
-}
-
-export function encodeMissed({ next, rows }: MissedRows): Buffer {
-  const writer = new FieldWriter(64 * rows.length + 4).u32(next);
-  for (const { name, object } of rows) writer.text(name).bytes(object);
-  return writer.finish();
-}
-
-/** Throws `MalformedFields`. The objects are slices of `answer`. */
-export function decodeMissed(answer: Buffer): MissedRows {
-  const reader = new FieldReader(answer);
-  const next = reader.u32();
-  const rows: { name: string; object: Buffer }[] = [];
-  while (!reader.isAtEnd()) rows.push({ name: reader.text(), object: reader.bytes() });
-  return { next, rows };
+/** Resolves to the peer's response. A malformed one counts as refused. */
+export async function queryCollection<T>(
+  peer: Peer,
+  { partitionCount }: Routes,
+  query: CollectionQuery,
+  response: Codec<T>,
+): Promise<T | CallFault> {
+  const answer = await ask(peer, QUERY_KIND.collection, encode(collectionQuery(partitionCount), query));
+  return typeof answer === 'string' ? answer : (readFields(answer, response.read) ?? 'refused');
 }

@@ -20,6 +20,7 @@ import { durabilityPlan } from '../quorum/durability.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 import { beforeWriting, isNothingDone } from '../quorum/outcome.js';
+import { QUORUM_MET, QUORUM_PENDING, Tally } from '../quorum/tally.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import { writeAll } from '../quorum/write-all.js';
 import type { NodeId } from '../ring/ring.js';
@@ -132,13 +133,14 @@ export function ownFirst(own: Pick<CommitPart, 'rows'>, parts: readonly CommitPa
 /** Resolves as soon as it is known whether `needed` answers are true. */
 function areEnough(answers: readonly Promise<boolean>[], needed: number): Promise<boolean> {
   return new Promise((resolve) => {
-    let [yes, no] = [0, 0];
+    const tally = new Tally(false);
+    tally.expect(answers.length);
     for (const answer of answers) {
       void answer.then((isYes) => {
-        if (isYes) yes++;
-        else no++;
-        if (yes >= needed) resolve(true);
-        else if (answers.length - no < needed) resolve(false);
+        if (isYes) tally.count();
+        else tally.discard();
+        const verdict = tally.verdict(needed);
+        if (verdict !== QUORUM_PENDING) resolve(verdict === QUORUM_MET);
       });
     }
   });

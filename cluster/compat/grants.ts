@@ -5,6 +5,7 @@
  * nothing was written, and the locks are released.
  */
 
+import { within } from '../background/deadline.js';
 import { ask } from '../background/peer-calls.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import type { LockDependencies } from '../executor/lock-set.js';
@@ -13,21 +14,19 @@ import type { Granted, LockRequest } from '../executor/locked-key.js';
 import { LEADER_GONE, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import type { Durability } from '../memory/waiters.js';
-import { REFUSED, STORED } from '../memory/waiters.js';
 import type { Peers } from '../peers.js';
 import type { Timer } from '../ports/timers.js';
-import type { QuorumDependencies } from '../quorum/dependencies.js';
+import { mergeLocally } from '../quorum/merge-locally.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
 import { writeAll } from '../quorum/write-all.js';
-import { whenKnown } from '../replica/when-known.js';
 import type { NodeId } from '../ring/ring.js';
 import { lifeOf } from '../version/actor.js';
-import { highestCounter } from '../version/encoded.js';
 import { readable } from '../wire/byte-fields.js';
+import { decode, encode } from '../wire/codecs.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { CHECKS_GONE, COMMIT_LATE_MS, GRANT_MS_MAX, GRANTS_CHECK_MS, WRITTEN_MS_MAX } from './limits.js';
-import { decodeChanged, encodeQuestion } from './lock-messages.js';
+import { lockMessages } from './lock-messages.js';
 
 /** The leader had revoked the locks, and has written nothing. Other nodes compare the reason as a string. */
 export const REVOKED = {
@@ -162,7 +161,8 @@ export class Grants {
       if (this.#grants.get(name) === grant) this.#grants.delete(name);
       grant?.locks.unlockAfter(ownRows, progress);
     };
-    if (durability !== undefined) mergeAll(quorum, rows, durability, () => progressed('local'), done);
+    if (durability !== undefined)
+      mergeLocally(quorum, rows, { durability, isWhole: true }, () => progressed('local'), done);
     else {
       const answer = (failure: Failure | undefined): void => {
         if (failure !== undefined && !mayHaveWritten(failure) && failure.code !== 'StoreFailed') this.unlock(owner, id);
@@ -195,16 +195,10 @@ export class Grants {
   }
 
   /** As `Leading.whenCommitted`. */
-  whenCommitted(): Promise<void> | undefined {
+  whenCommitted(): Promise<unknown> | undefined {
     const all = [...this.#writing, ...Array.from(this.#commits.values(), (commit) => this.#complete(commit))];
     if (all.length === 0) return undefined;
-    return new Promise((resolve) => {
-      const limit = this.#around.quorum.world.timers.after(WRITTEN_MS_MAX, resolve);
-      void Promise.all(all).then(() => {
-        limit.stop();
-        resolve();
-      });
-    });
+    return within(this.#around.quorum.world.timers, WRITTEN_MS_MAX, Promise.all(all));
   }
 
   stop(): void {
@@ -271,13 +265,13 @@ export class Grants {
   async #resolve(grant: Grant): Promise<void> {
     const { owner, id, locks } = grant;
     const { quorum } = this.#around;
-    const { partitionCount } = quorum.routes;
-    const question = encodeQuestion({ kind: 'ask', owner, id }, partitionCount);
+    const messages = lockMessages(quorum.routes.partitionCount);
+    const question = encode(messages.question, { kind: 'ask', owner, id });
     const answers = await Promise.all(
       [...this.#peers.values()].map((peer) => ask(peer, QUERY_KIND.transaction, question)),
     );
     const rows = answers
-      .map((answer) => (typeof answer === 'string' ? undefined : readable(() => decodeChanged(answer, partitionCount))))
+      .map((answer) => (typeof answer === 'string' ? undefined : readable(() => decode(messages.knownRows, answer))))
       .find((known) => known !== undefined && known.length > 0);
     // It has ended meanwhile, or its node is back. And a stalled node may know the commit, so it is asked again.
     if (this.#held(owner, id) !== grant || grant.checksGone < CHECKS_GONE) return;
@@ -295,32 +289,4 @@ export class Grants {
 
 function nameOf(owner: NodeId, id: number): string {
   return `${owner} ${id}`;
-}
-
-const NO_ROOM: Failure = { code: 'Overloaded', reason: 'the keys do not fit in memory together' };
-
-/** Merges rows into the local replica in one step. `merged` is called when local reads include them, `done` when they are durable. */
-function mergeAll(
-  { replica, hybridClock }: QuorumDependencies,
-  rows: readonly FinalRow[],
-  durability: Durability,
-  merged: () => void,
-  done: (failure: Failure | undefined) => void,
-): void {
-  const addresses = rows.map(({ address }) => address);
-  const objects = rows.map(({ object }) => object);
-  for (const { address, object } of rows) {
-    hybridClock.observe(highestCounter(object));
-    replica.ahead.expectRow(address);
-  }
-  replica.ahead.fetch();
-  whenKnown(replica, addresses, (unknown) => {
-    replica.ahead.again();
-    const answer = unknown
-      ? undefined
-      : replica.writeTogether({ addresses, objects, isWhole: true }, true, durability, { stored: done });
-    if (answer === undefined) return done(unknown ?? NO_ROOM);
-    if (answer !== REFUSED) merged();
-    if (answer === STORED) done(undefined);
-  });
 }

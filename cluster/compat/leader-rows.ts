@@ -13,32 +13,23 @@ import type { LockDependencies } from '../executor/lock-set.js';
 import type { LockedKey, RowsAtLeader } from '../executor/locked-key.js';
 import { LEADER_GONE } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
+import { inPartsOfBytes } from '../in-parts.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { askAnyway } from '../quorum/eligibility/relay.js';
 import { madeRow, type Policy, type RowPut } from '../quorum/row-put.js';
 import type { Element, ElementRange } from '../replica/elements.js';
 import { type Address, elementName } from '../ring/address.js';
+import { FAILURE } from '../routing/forwarded.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { objectLength } from '../version/encoded.js';
 import type { VersionVector } from '../version/object.js';
-import { readable } from '../wire/byte-fields.js';
+import { type FieldReader, readable, readFields } from '../wire/byte-fields.js';
+import { decode, encode } from '../wire/codecs.js';
 import type { Peer } from '../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 import { ASKED_AT_EACH_END, ASKED_BYTES, ASKED_KEPT_MAX, ASKED_TRIES_MAX } from './limits.js';
-import { encodeFailure, failureIn } from './lock-messages.js';
-import {
-  CHANGED,
-  decodeClock,
-  decodeNamed,
-  decodeRange,
-  decodeRowsQuestion,
-  encodeClock,
-  encodeNamed,
-  encodeRange,
-  encodeRowsQuestion,
-  type RowsQuestion,
-  WRITTEN,
-} from './rows-message.js';
+import { failureIn } from './lock-messages.js';
+import { CHANGED, NAMED_ROWS, RANGE_ROWS, ROWS_CLOCK, type RowsQuery, rowsQuery, WRITTEN } from './rows-message.js';
 
 export class LeaderRows implements RowSource {
   readonly isLocal = false;
@@ -67,7 +58,7 @@ export class LeaderRows implements RowSource {
     if (summary === undefined) return LEADER_GONE;
     const all: Element[] = [];
     for (let range = whole; ; ) {
-      const answer = await ask(node, lead, { kind: 'range', owner, summary, range }, decodeRange);
+      const answer = await ask(node, lead, { kind: 'range', owner, summary, range }, RANGE_ROWS.read);
       if ('code' in answer) return answer;
       all.push(...answer.rows);
       // Whoever changes one of them needs it again.
@@ -91,9 +82,9 @@ export class LeaderRows implements RowSource {
     const unknown = rows.filter(({ name }) => !this.#known.has(name));
     for (let at = 0; at < unknown.length; ) {
       const names = fitting(unknown.slice(at, at + OPENED_AT_ONCE).map(elementName), ({ length }) => length);
-      const objects = await ask(node, lead, { kind: 'named', owner, summary, names }, decodeNamed);
+      const objects = await ask(node, lead, { kind: 'named', owner, summary, names }, NAMED_ROWS.read);
       if ('code' in objects) return objects;
-      for (const object of objects.slice(0, names.length)) this.#known.set(unknown[at++].name, object);
+      for (const object of objects.slice(0, names.length)) this.#known.set(unknown[at++].name, object ?? null);
     }
     return undefined;
   }
@@ -107,7 +98,7 @@ export class LeaderRows implements RowSource {
   }
 
   seen(): Promise<VersionVector | Failure> {
-    return ask(this.node, this.lead, { kind: 'seen', owner: this.#owner }, decodeClock);
+    return ask(this.node, this.lead, { kind: 'seen', owner: this.#owner }, ROWS_CLOCK.read);
   }
 
   async put(puts: readonly RowPut[], loose: Policy['loose']): Promise<Failure | undefined> {
@@ -115,11 +106,9 @@ export class LeaderRows implements RowSource {
       assert(made !== undefined, 'a row of a new collection is not final');
       return { name: elementName(address), object: made };
     });
-    for (let at = 0; at < all.length; ) {
-      const rows = fitting(all.slice(at), bytesOf);
+    for (const rows of inPartsOfBytes(all, bytesOf, ASKED_BYTES)) {
       const answer = await ask(this.node, this.lead, { kind: 'put', owner: this.#owner, loose, rows }, () => rows);
       if ('code' in answer) return answer;
-      at += rows.length;
     }
     return undefined;
   }
@@ -135,15 +124,15 @@ export class LeaderRows implements RowSource {
 async function ask<T>(
   { leads, routes }: QuorumDependencies,
   lead: Peer,
-  question: RowsQuestion,
-  decode: (answer: Buffer) => T,
+  question: RowsQuery,
+  read: (answer: FieldReader) => T,
 ): Promise<T | Failure> {
-  const body = encodeRowsQuestion(question, routes.partitionCount);
+  const body = encode(rowsQuery(routes.partitionCount), question);
   for (let tries = 0; tries < ASKED_TRIES_MAX; tries++) {
     const answer = await askAnyway(leads, lead, QUERY_KIND.rows, body);
     if (answer === 'timeout') continue;
     if (typeof answer === 'string' || answer.equals(CHANGED)) break;
-    return readable(() => failureIn(answer) ?? decode(answer)) ?? LEADER_GONE;
+    return readFields(answer, (fields) => failureIn(answer) ?? read(fields)) ?? LEADER_GONE;
   }
   return LEADER_GONE;
 }
@@ -151,20 +140,20 @@ async function ask<T>(
 /** Answers `QUERY_KIND.rows`. */
 export function answerRows({ quorum: node, large, table }: LockDependencies): AnswerQuery {
   return (_from, body, answer) => {
-    const question = readable(() => decodeRowsQuestion(body, node.routes.partitionCount));
+    const question = readable(() => decode(rowsQuery(node.routes.partitionCount), Buffer.from(body)));
     if (question === undefined || !table.isLocked(question.owner.name)) answer(CHANGED);
     else
       void answerTo(node, large.localRows(question.owner), question).then((made) =>
-        answer(Buffer.isBuffer(made) ? made : encodeFailure(made)),
+        answer(Buffer.isBuffer(made) ? made : encode(FAILURE, made)),
       );
   };
 }
 
-async function answerTo(node: QuorumDependencies, own: LocalRows, question: RowsQuestion): Promise<Buffer | Failure> {
+async function answerTo(node: QuorumDependencies, own: LocalRows, question: RowsQuery): Promise<Buffer | Failure> {
   const { owner } = question;
   if (question.kind === 'seen') {
     const seen = await own.seen();
-    return 'code' in seen ? seen : encodeClock(seen);
+    return 'code' in seen ? seen : encode(ROWS_CLOCK, seen);
   }
   if (question.kind === 'put') {
     const rows = question.rows.map(({ name, object }) => madeRow(owner.element(name), object));
@@ -179,7 +168,7 @@ async function range(own: LocalRows, asked: ElementRange): Promise<Buffer | Fail
   const read = await own.read({ ...asked, most: Math.min(asked.most, OPENED_AT_ONCE) });
   if ('code' in read) return read;
   const rows = fitting(read, bytesOf);
-  return encodeRange({
+  return encode(RANGE_ROWS, {
     rows,
     hasMore: rows.length < asked.most && (rows.length < read.length || read.length === OPENED_AT_ONCE),
   });
@@ -189,9 +178,10 @@ async function named(own: LocalRows, owner: Address, names: readonly string[]): 
   const rows = names.map((name) => owner.element(name));
   const failure = await own.load(rows);
   if (failure !== undefined) return failure;
-  const objects = rows.map((row) => own.peek(row));
-  if (!objects.every((object) => object !== undefined)) return CHANGED;
-  return encodeNamed(fitting(objects, (object) => (object === null ? 0 : objectLength(object))));
+  if (rows.some((row) => own.peek(row) === undefined)) return CHANGED;
+  const objects = rows.map((row) => own.peek(row) ?? undefined);
+  const first = fitting(objects, (object) => (object === undefined ? 0 : objectLength(object)));
+  return encode(NAMED_ROWS, first);
 }
 
 function bytesOf({ name, object }: Element): number {
@@ -200,10 +190,5 @@ function bytesOf({ name, object }: Element): number {
 
 /** The first items that fit in one message: at least one. */
 function fitting<T>(items: readonly T[], bytesOfItem: (item: T) => number): readonly T[] {
-  let bytes = 0;
-  const end = items.findIndex((item, at) => {
-    bytes += bytesOfItem(item);
-    return at > 0 && bytes > ASKED_BYTES;
-  });
-  return end < 0 ? items : items.slice(0, end);
+  return inPartsOfBytes(items, bytesOfItem, ASKED_BYTES).next().value ?? [];
 }

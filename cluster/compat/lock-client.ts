@@ -12,6 +12,8 @@
  * Every leader gets the rows of all, and rows are final. So any participant can complete a commit that was interrupted.
  */
 
+import { addTo } from '../add-to.js';
+import { within } from '../background/deadline.js';
 import type { CallFault } from '../background/peer-calls.js';
 import type { RowSource } from '../collections/row-source.js';
 import { LOCK_WAIT_MS_MAX } from '../executor/limits.js';
@@ -28,7 +30,7 @@ import { beforeWriting, isNothingDone, ofPart } from '../quorum/outcome.js';
 import type { FinalRow, WriteScope } from '../quorum/write-all.js';
 import { writeAll } from '../quorum/write-all.js';
 import type { NodeId } from '../ring/ring.js';
-import { areElsewhere, fetchAnswers, type LongAnswers } from '../routing/long-answers.js';
+import { areElsewhere, fetchAnswers } from '../routing/long-answers.js';
 import { readable } from '../wire/byte-fields.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';
@@ -55,7 +57,6 @@ export class LockClient implements RemoteLeaders {
   constructor(
     readonly quorum: QuorumDependencies,
     readonly grants: Grants,
-    readonly longAnswers: LongAnswers,
     readonly self: NodeId,
   ) {}
 
@@ -87,9 +88,7 @@ export class LockClient implements RemoteLeaders {
         this.#ended.clear();
       });
     }
-    const ids = this.#ended.get(peer);
-    if (ids === undefined) this.#ended.set(peer, [id]);
-    else ids.push(id);
+    addTo(this.#ended, peer, id);
   }
 
   /** An unanswered lock request may still arrive, after the batch has ended. Nothing else would release these locks. */
@@ -138,7 +137,7 @@ class BatchLocks implements RemoteLocks {
     if (typeof answer === 'string' && isSent && kind !== 'more') void client.keepUnlocking(peer, this.id);
     if (answer === 'timeout') return LOCK_TIMEOUT;
     if (typeof answer === 'string' || answer.length === 0) return undefined;
-    const bytes = areElsewhere(answer) ? await fetchAnswers(answer, client.longAnswers, () => peer) : answer;
+    const bytes = areElsewhere(answer) ? await fetchAnswers(answer, peer, world.timers) : answer;
     if (bytes === undefined) return undefined;
     const granted = readable(() => failureIn(bytes) ?? decodeTaken(bytes, wanted)) ?? MALFORMED;
     if ('code' in granted) return hasReason(granted, LEADER_GONE) ? undefined : granted;
@@ -213,14 +212,9 @@ class BatchLocks implements RemoteLocks {
     const { peer } = leader;
     if (peer === undefined)
       return new Promise((resolve) => client.grants.commit(leader.id, id, changed, rows.length, resolve));
+    const asked = client.ask(peer, { kind: 'commit', id, own: rows.length, changed, durability: undefined });
     // A stalled leader is not waited for, because its successor must find the rows.
-    const answer = await new Promise<Buffer | CallFault>((resolve) => {
-      const limit = client.quorum.world.timers.after(COMMIT_LATE_MS, () => resolve('timeout'));
-      void client.ask(peer, { kind: 'commit', id, own: rows.length, changed, durability: undefined }).then((reply) => {
-        limit.stop();
-        resolve(reply);
-      });
-    });
+    const answer = await within(client.quorum.world.timers, COMMIT_LATE_MS, asked);
     if (typeof answer !== 'string') {
       const failure = readable(() => failureIn(answer));
       return failure && beforeWriting(failure);

@@ -34,18 +34,30 @@ import type { Extent } from '../census/collections.js';
 import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import type { FinalRow } from '../quorum/write-all.js';
-import type { Durability } from '../replica/replica.js';
-import type { NodeId } from '../ring/ring.js';
-import { decodeReply, encodeReply } from '../routing/forwarded.js';
+import { BUFFER, type Durability, FSYNC, LOG } from '../replica/replica.js';
+import type { Address } from '../ring/address.js';
+import { FAILURE } from '../routing/forwarded.js';
 import { ACTOR_BYTES, type ActorId } from '../version/actor.js';
-import { decodeSeen, encodeSeen } from '../version/collection.js';
 import { objectAlone } from '../version/encoded.js';
-import { FieldReader, FieldWriter, MalformedFields, readEach } from '../wire/byte-fields.js';
+import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+import {
+  type Codec,
+  decode,
+  encode,
+  enumOf,
+  fieldsOf,
+  listOf,
+  NODE_ID,
+  oneOf,
+  prefixed,
+  rawOf,
+  U32,
+  U64,
+  type ValueOf,
+} from '../wire/codecs.js';
 import { STAMP_BYTES } from '../wire/forward-stamp.js';
-import { DURABILITY_MAX } from '../wire/limits.js';
-import { checked, readAddress, writeAddress } from '../wire/row-fields.js';
+import { CLOCK, checked, OBJECT, withAddresses } from '../wire/row-fields.js';
 
-const NODE_ID_BYTES = 20;
 /** From 1 on. */
 const ROWS = [undefined, 'own', 'asked'] as const;
 const HAS_EPOCH = 1;
@@ -55,109 +67,60 @@ const HAS_EXTENT = 8;
 const IS_STRICT = 8;
 const SAYS_HELD = 64;
 
-export type TransactionQuestion =
-  | {
-      /** `add`: only if they are free. `more`: so too, for a transaction that has keys of this lead already. */
-      readonly kind: 'take' | 'add' | 'more';
-      readonly id: number;
-      readonly asked: number;
-      readonly wanted: readonly LockRequest[];
-    }
-  | {
-      readonly kind: 'commit';
-      readonly id: number;
-      readonly own: number;
-      readonly changed: readonly FinalRow[];
-      /** As for `GivesKeys.commit`. */
-      readonly durability: Durability | undefined;
-    }
-  | { readonly kind: 'let go'; readonly ids: readonly number[] }
-  | { readonly kind: 'hold'; readonly id: number }
-  | { readonly kind: 'ask'; readonly owner: NodeId; readonly id: number };
+function lockRequest(key: Codec<Address>, saysHeld: boolean): Codec<LockRequest> {
+  return {
+    write(to, { address, reads, rows, isStrict }) {
+      key.write(to, address);
+      to.u8((reads ? 1 + ROWS.indexOf(rows) : 0) + (isStrict ? IS_STRICT : 0));
+    },
+    read(from) {
+      const [address, reads] = [key.read(from), from.u8()];
+      if (saysHeld && from.u8() === 1) from.u32();
+      return { address, reads: reads !== 0, rows: ROWS[(reads & ~IS_STRICT) - 1], isStrict: (reads & IS_STRICT) !== 0 };
+    },
+  };
+}
 
-const CODES = { take: 1, commit: 2, 'let go': 3, ask: 4, hold: 5, add: 6, more: 7 } as const;
+export const lockMessages = withAddresses((address) => {
+  const changed = listOf(fieldsOf<FinalRow>({ address, object: OBJECT }));
+  const lock = { id: U64, asked: U64, wanted: listOf(lockRequest(address, false)) };
+  const held = { id: U64, asked: U64, stamp: rawOf(STAMP_BYTES), wanted: listOf(lockRequest(address, true)) };
+  return {
+    question: oneOf('kind', {
+      take: [1, lock],
+      commit: [
+        2,
+        { id: U64, own: U32, durability: enumOf<Durability | undefined>([undefined, BUFFER, LOG, FSYNC]), changed },
+      ],
+      'let go': [3, { ids: listOf(U64) }],
+      ask: [4, { owner: NODE_ID, id: U64 }],
+      hold: [5, { id: U64 }],
+      add: [6, lock],
+      more: [7, lock],
+    }),
+    /** Nodes of protocol 11 say what they hold, to spare the leader a read. This leader always reads. */
+    saysHeld: oneOf('kind', { take: [SAYS_HELD + 1, held], add: [SAYS_HELD + 6, held], more: [SAYS_HELD + 7, held] }),
+    /** The response to `ask`. */
+    knownRows: prefixed(0, changed),
+  };
+});
 
-const TAKING: ReadonlySet<number> = new Set([CODES.take, CODES.add, CODES.more]);
+export type TransactionQuestion = ValueOf<ReturnType<typeof lockMessages>['question']>;
 
 export function encodeQuestion(question: TransactionQuestion, partitionCount: number): Buffer {
-  const writer = new FieldWriter().u8(CODES[question.kind]);
-  if (question.kind === 'ask') writer.hex(question.owner, NODE_ID_BYTES);
-  if (question.kind === 'let go') {
-    writer.u32(question.ids.length);
-    for (const id of question.ids) writer.u64(id);
-    return writer.finish();
-  }
-  writer.u64(question.id);
-  if ('wanted' in question) {
-    writer.u64(question.asked);
-    writer.u32(question.wanted.length);
-    for (const { address, reads, rows, isStrict } of question.wanted) {
-      writeAddress(writer, address, partitionCount).u8(
-        (reads ? 1 + ROWS.indexOf(rows) : 0) + (isStrict ? IS_STRICT : 0),
-      );
-    }
-  } else if (question.kind === 'commit') {
-    writer.u32(question.own).u8(question.durability === undefined ? 0 : question.durability + 1);
-    writeChanged(writer, question.changed, partitionCount);
-  }
-  return writer.finish();
+  return encode(lockMessages(partitionCount).question, question);
 }
 
 /** Reads a question and copies its bytes. Throws `MalformedFields`. */
 export function decodeQuestion(body: Buffer, partitionCount: number): TransactionQuestion {
-  const reader = new FieldReader(Buffer.from(body));
-  const question = readQuestion(reader, partitionCount);
-  reader.end();
-  return question;
-}
-
-function readQuestion(reader: FieldReader, partitionCount: number): TransactionQuestion {
-  const first = reader.u8();
-  const saysHeld = (first & SAYS_HELD) !== 0;
-  const code = first & ~SAYS_HELD;
-  if (saysHeld && !TAKING.has(code)) throw new MalformedFields(`a question ${first} about transactions is not known`);
-  switch (code) {
-    case CODES.take:
-    case CODES.add:
-    case CODES.more: {
-      const [id, asked] = [reader.u64(), reader.u64()];
-      // Nodes of protocol 11 say what they hold, to spare the leader a read. This leader always reads.
-      if (saysHeld) reader.raw(STAMP_BYTES);
-      const wanted = readEach(reader, (): LockRequest => {
-        const address = readAddress(reader, partitionCount);
-        const reads = reader.u8();
-        if (saysHeld && reader.u8() === 1) reader.u32();
-        const key = { address, reads: reads !== 0, rows: ROWS[(reads & ~IS_STRICT) - 1] };
-        return (reads & IS_STRICT) === 0 ? key : { ...key, isStrict: true };
-      });
-      const kind = code === CODES.take ? 'take' : code === CODES.add ? 'add' : 'more';
-      return { kind, id, asked, wanted };
-    }
-    case CODES.commit: {
-      const [id, own, safe] = [reader.u64(), reader.u32(), reader.u8()];
-      if (safe > DURABILITY_MAX + 1) throw new MalformedFields(`durability ${safe - 1} is not known`);
-      const durability = safe === 0 ? undefined : ((safe - 1) as Durability);
-      return { kind: 'commit', id, own, durability, changed: readChanged(reader, partitionCount) };
-    }
-    case CODES['let go']:
-      return { kind: 'let go', ids: readEach(reader, () => reader.u64()) };
-    case CODES.hold:
-      return { kind: 'hold', id: reader.u64() };
-    case CODES.ask:
-      return { kind: 'ask', owner: reader.hex(NODE_ID_BYTES) as NodeId, id: reader.u64() };
-    default:
-      throw new MalformedFields(`a question ${code} about transactions is not known`);
-  }
-}
-
-export function encodeFailure(failure: Failure): Buffer {
-  return encodeReply({ failure, applied: false, previous: undefined, object: undefined });
+  const { question, saysHeld } = lockMessages(partitionCount);
+  return decode<TransactionQuestion>((body[0] & SAYS_HELD) === 0 ? question : saysHeld, Buffer.from(body));
 }
 
 /** The failure that an answer tells. Undefined: it went well. Throws `MalformedFields`. */
 export function failureIn(answer: Buffer): Failure | undefined {
   if (answer.length === 0) return { code: 'Overloaded', reason: 'a node could not take part in the transaction' };
-  return answer[0] === 0 ? undefined : decodeReply(answer).failure;
+  return answer[0] === 0 ? undefined : decode(FAILURE, answer);
 }
 
 export function encodeTaken({ counter, keys, terms }: Granted): Buffer {
@@ -170,7 +133,7 @@ export function encodeTaken({ counter, keys, terms }: Granted): Buffer {
     if (absentEpoch !== undefined) writer.hex(absentEpoch.actor, ACTOR_BYTES).u64(absentEpoch.counter);
     writer.optionalBytes(object === null ? undefined : objectAlone(object));
     if (summary !== undefined) writer.u64(summary.count).u32(summary.sum);
-    if (atLead !== undefined) writer.bytes(encodeSeen(atLead.clock));
+    if (atLead !== undefined) CLOCK.write(writer, atLead.clock);
     if (atLead?.extent !== undefined)
       writer.u64(atLead.extent.rows).u64(atLead.extent.elements).text(String(atLead.extent.reach));
   }
@@ -190,7 +153,7 @@ export function decodeTaken(answer: Buffer, wanted: readonly LockRequest[]): Gra
       (known & HAS_EPOCH) === 0 ? undefined : { actor: reader.hex(ACTOR_BYTES) as ActorId, counter: reader.u64() };
     const object = checked(reader.optionalBytes()) ?? null;
     const summary = (known & HAS_SUMMARY) === 0 ? undefined : { count: reader.u64(), sum: reader.u32() };
-    const clock = (known & HAS_CLOCK) === 0 ? undefined : decodeSeen(reader.bytes());
+    const clock = (known & HAS_CLOCK) === 0 ? undefined : CLOCK.read(reader);
     const extent = (known & HAS_EXTENT) === 0 ? undefined : readExtent(reader);
     return { address, actor, absentEpoch, object, summary, atLead: clock && { clock, extent } };
   });
@@ -203,33 +166,4 @@ function readExtent(reader: FieldReader): Extent {
   const extent = { rows: reader.u64(), elements: reader.u64(), reach: Number(reader.text()) };
   if (!Number.isFinite(extent.reach) || extent.reach < 0) throw new MalformedFields('a reach is no length');
   return extent;
-}
-
-export function encodeChanged(changed: readonly FinalRow[], partitionCount: number): Buffer {
-  const writer = new FieldWriter().u8(0);
-  writeChanged(writer, changed, partitionCount);
-  return writer.finish();
-}
-
-/** Throws `MalformedFields`. */
-export function decodeChanged(answer: Buffer, partitionCount: number): FinalRow[] {
-  const reader = new FieldReader(answer);
-  reader.u8();
-  const changed = readChanged(reader, partitionCount);
-  reader.end();
-  return changed;
-}
-
-function writeChanged(writer: FieldWriter, changed: readonly FinalRow[], partitionCount: number): void {
-  writer.u32(changed.length);
-  for (const { address, object } of changed) {
-    writeAddress(writer, address, partitionCount).bytes(objectAlone(object));
-  }
-}
-
-function readChanged(reader: FieldReader, partitionCount: number): FinalRow[] {
-  return readEach(reader, () => {
-    const address = readAddress(reader, partitionCount);
-    return { address, object: checked(reader.bytes()) };
-  });
 }

@@ -6,15 +6,17 @@ import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js'
 import type { Failure } from '../failure.js';
 import { isLeader } from '../quorum/key-placement.js';
 import { isNothingDone } from '../quorum/outcome.js';
+import { FAILURE } from '../routing/forwarded.js';
 import { type LongAnswers, NO_ROOM_FOR_ANSWERS } from '../routing/long-answers.js';
 import { MalformedFields } from '../wire/byte-fields.js';
+import { encode } from '../wire/codecs.js';
 import { FRAME_HEADER_BYTES } from '../wire/frames.js';
 import { frameBytesMax } from '../wire/limits.js';
 import type { AnswerQuery } from '../wire/queries.js';
 import { QuietLog } from '../wire/quiet-log.js';
 import type { Grants } from './grants.js';
 import type { TransactionQuestion } from './lock-messages.js';
-import { decodeQuestion, encodeChanged, encodeFailure, encodeTaken } from './lock-messages.js';
+import { decodeQuestion, encodeTaken, lockMessages } from './lock-messages.js';
 
 const NOTHING = Buffer.alloc(0);
 const DONE = Buffer.of(0);
@@ -34,13 +36,13 @@ export function answerLocks({ quorum, strict, grants, longAnswers, valueBytesMax
   const quietLog = new QuietLog(quorum.world.clock, quorum.world.log);
   const encodeGrant = (wanted: readonly LockRequest[], granted: Granted | Failure | undefined): Buffer => {
     if (granted === undefined) return NOTHING;
-    if ('code' in granted) return encodeFailure(granted);
+    if ('code' in granted) return encode(FAILURE, granted);
     const wantsWhole = ({ object }: LockedKey, at: number): boolean =>
       wanted[at].reads && wanted[at].rows === undefined && object !== null && mayHaveRows(object);
-    if (granted.keys.some(wantsWhole)) return encodeFailure(NO_LINK);
+    if (granted.keys.some(wantsWhole)) return encode(FAILURE, NO_LINK);
     const answer = encodeTaken(granted);
     if (answer.length + FRAME_HEADER_BYTES <= frameBytesMax(valueBytesMax)) return answer;
-    return longAnswers.short(answer) ?? encodeFailure({ code: 'Overloaded', reason: NO_ROOM_FOR_ANSWERS });
+    return longAnswers.short(answer) ?? encode(FAILURE, { code: 'Overloaded', reason: NO_ROOM_FOR_ANSWERS });
   };
   return (from, body, answer) => {
     let question: TransactionQuestion;
@@ -73,7 +75,7 @@ export function answerLocks({ quorum, strict, grants, longAnswers, valueBytesMax
           id,
           changed,
           own,
-          (failure) => answer(failure ? encodeFailure(onTheWire(failure)) : DONE),
+          (failure) => answer(failure ? encode(FAILURE, onTheWire(failure)) : DONE),
           durability,
         );
         break;
@@ -86,7 +88,7 @@ export function answerLocks({ quorum, strict, grants, longAnswers, valueBytesMax
         void grants.renew(from, question.id).then((isHeld) => answer(isHeld ? DONE : NOTHING));
         break;
       case 'ask':
-        answer(encodeChanged(grants.rowsOf(question.owner, question.id), partitionCount));
+        answer(encode(lockMessages(partitionCount).knownRows, grants.rowsOf(question.owner, question.id)));
     }
   };
 }

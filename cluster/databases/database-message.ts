@@ -17,7 +17,7 @@ import { DB_COUNT } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { FIRST_DB_COUNT } from '../storage/layout.js';
 import { COUNTER_MAX } from '../version/hybrid-clock.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+import { type FieldReader, FieldWriter, MalformedFields, readFields } from '../wire/byte-fields.js';
 import { type DatabaseState, highestStamp } from './database-state.js';
 
 const NODE_ID_BYTES = 20;
@@ -56,7 +56,7 @@ export function encodeQuestion({ when, state }: DatabaseQuestion): Buffer {
 
 /** Undefined: the bytes are none. */
 export function decodeQuestion(bytes: Buffer): DatabaseQuestion | undefined {
-  return read(bytes, (reader) => ({ when: reader.u8(), state: possible(readRest(reader, readFirst(reader))) }));
+  return readFields(bytes, (reader) => ({ when: reader.u8(), state: possible(readRest(reader, readFirst(reader))) }));
 }
 
 export function encodeAnswer({ verdict, counter, state }: DatabaseAnswer): Buffer {
@@ -65,7 +65,7 @@ export function encodeAnswer({ verdict, counter, state }: DatabaseAnswer): Buffe
 
 /** Undefined: the bytes are none. */
 export function decodeAnswer(bytes: Buffer): DatabaseAnswer | undefined {
-  return read(bytes, (reader) => ({
+  return readFields(bytes, (reader) => ({
     verdict: reader.u8(),
     counter: reader.u64(),
     state: possible(readRest(reader, readFirst(reader))),
@@ -79,7 +79,7 @@ export function encodeRow({ state, swept }: KeptDatabases): Buffer {
 
 /** Undefined: the bytes are none. */
 export function decodeRow(bytes: Buffer): KeptDatabases | undefined {
-  return read(bytes, (reader) => {
+  return readFields(bytes, (reader) => {
     const first = readFirst(reader);
     const swept = readCounters(reader, FIRST_DB_COUNT);
     return { state: readRest(reader, first), swept: [...swept, ...readRestOfCounters(reader)] };
@@ -129,13 +129,4 @@ function readRestOfCounters(reader: FieldReader): number[] {
 
 function readCounters(reader: FieldReader, count: number): number[] {
   return Array.from({ length: count }, () => reader.u64());
-}
-
-function read<T>(bytes: Buffer, take: (reader: FieldReader) => T): T | undefined {
-  try {
-    return take(new FieldReader(bytes));
-  } catch (error) {
-    if (error instanceof MalformedFields) return undefined;
-    throw error;
-  }
 }

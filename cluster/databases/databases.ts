@@ -215,14 +215,9 @@ export class Databases {
    * answered. Uses only callbacks, so that what the peer says is in effect before its next answer is read.
    */
   #ask(peer: Peer, when: number, done: (told: Told) => void): void {
-    const unexpected = (): never => {
-      throw new Error('a question was answered as a put or a get');
-    };
     const question = Buffer.concat([Buffer.of(QUERY_KIND.databases), encodeQuestion({ when, state: this.#state })]);
     peer.query(
       {
-        putReplied: unexpected,
-        getReplied: unexpected,
         forwardReplied: (_peer, body) => {
           const answer = decodeAnswer(body);
           if (answer !== undefined) this.#take(answer.state, peer.id);

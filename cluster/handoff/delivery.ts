@@ -10,10 +10,12 @@
  * acknowledged the version that is still held. If the key was written meanwhile, it is delivered again.
  */
 import { putTo } from '../background/peer-calls.js';
+import { readHeld } from '../background/replica-calls.js';
+import { inParts } from '../in-parts.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { versionFingerprint } from '../version/encoded.js';
 import type { Peer } from '../wire/peer.js';
-import { type HandoffNode, handoffDurability, readHeld } from './handoff-node.js';
+import { type HandoffNode, handoffDurability } from './handoff-node.js';
 import type { Hint, HintIndex } from './hint-index.js';
 import { BACK_OFF_MAX_MS, BACK_OFF_MIN_MS, SLICE_BYTES_MAX, SLICE_HINTS } from './limits.js';
 
@@ -92,13 +94,7 @@ export class Delivery {
   /** Tries each hint once. Returns whether the target took all of them. */
   async #pass(): Promise<boolean> {
     let failures = 0;
-    let slice: Hint[] = [];
-    const hints = this.#index.of(this.#peer.id)[Symbol.iterator]();
-    for (;;) {
-      const { value: hint, done } = hints.next();
-      if (hint !== undefined) slice.push(hint);
-      if (slice.length < SLICE_HINTS && done !== true) continue;
-      if (slice.length === 0) return failures === 0;
+    for (const slice of inParts(this.#index.of(this.#peer.id), SLICE_HINTS)) {
       if (!(await this.#node.governor.admit('hints', slice.length))) {
         // The node stops. A further question would get the same answer at once, for ever.
         this.#stopped = true;
@@ -108,9 +104,8 @@ export class Delivery {
       failures += failed;
       // If the target refuses some objects, the others go on. If it refuses all, it is left alone for a while.
       if (failed === slice.length || !this.#peer.reachable()) return false;
-      if (done === true) return failures === 0;
-      slice = [];
     }
+    return failures === 0;
   }
 
   /** Returns how many hints could not be delivered. */

@@ -1,7 +1,8 @@
+import { readHeld } from '../background/replica-calls.js';
 import type { Timer } from '../ports/timers.js';
 import type { WriteWaiter } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
-import { type HandoffNode, ownsKey, readHeld } from './handoff-node.js';
+import { type HandoffNode, ownsKey } from './handoff-node.js';
 import { LEAVE_ATTEMPTS_MAX, LEAVE_PERIOD_MS, LEAVING_MAX } from './limits.js';
 
 interface Leaving {

@@ -8,7 +8,6 @@ import type { World } from '../ports/world.js';
 import { durabilityPlan } from '../quorum/durability.js';
 import { type Durability, FSYNC, LOG, type Replica } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
 import type { HybridClock } from '../version/hybrid-clock.js';
 
 /** The parts of the node that handoff uses. */
@@ -32,15 +31,4 @@ export function ownsKey({ routes, keyspaces }: HandoffNode, address: Address): b
 /** How safe a copy must be at another node before it is removed here: as the keyspace asks, and at least in the log. */
 export function handoffDurability({ keyspaces }: HandoffNode, address: Address): Durability {
   return durabilityPlan(keyspaces.ofRow(address)).remote === FSYNC ? FSYNC : LOG;
-}
-
-/** What this node holds of a key, from memory or from the store. The note may follow the object. */
-export function readHeld(replica: Replica, address: Address): Promise<ObjectBytes | null | 'unreadable'> {
-  const known = replica.peek(address);
-  if (known !== undefined) return Promise.resolve(known);
-  return new Promise((resolve) => {
-    replica.load(address, {
-      loaded: (failure, object) => resolve(failure === undefined ? (object ?? null) : 'unreadable'),
-    });
-  });
 }

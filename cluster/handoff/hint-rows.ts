@@ -3,6 +3,8 @@
  * a time; what comes while it is under way shares the next one. Batches take effect in their order, so that a hint
  * that is deleted and kept again is there in the end.
  */
+
+import { pagesOf } from '../background/store-pages.js';
 import type { Failure } from '../failure.js';
 import type { Store, StoreError, StoreWrite } from '../ports/store.js';
 import type { Timer } from '../ports/timers.js';
@@ -83,16 +85,8 @@ export class HintRows {
 
   /** Passes all rows to `take`, some at a time. Rejects with `StoreError`. */
   async load(take: (hints: readonly Hint[]) => void): Promise<void> {
-    const { from, to } = kindRange(STORAGE_KIND.hint);
-    const scan = this.#store.scan(from, to);
-    try {
-      for (;;) {
-        const rows = await scan.next(LOAD_ROWS);
-        take(rows.flatMap(({ key, value }) => this.#read(key, value)));
-        if (rows.length < LOAD_ROWS) return;
-      }
-    } finally {
-      await scan.close();
+    for await (const rows of pagesOf(this.#store, kindRange(STORAGE_KIND.hint), LOAD_ROWS)) {
+      take(rows.flatMap(({ key, value }) => this.#read(key, value)));
     }
   }
 

@@ -6,6 +6,7 @@
  * deletion: by the time the copy arrives there, that may be forgotten.
  */
 import { getFrom, putTo } from '../background/peer-calls.js';
+import { readHeld } from '../background/replica-calls.js';
 import type { Target } from '../placement/target.js';
 import type { ScannedRow } from '../replica/partition-scan.js';
 import type { Address } from '../ring/address.js';
@@ -14,7 +15,7 @@ import { highestCounter, newestLiveSibling, versionFingerprint } from '../versio
 import { hasSeen } from '../version/object.js';
 import type { Peer } from '../wire/peer.js';
 import type { Departures } from './departures.js';
-import { type HandoffNode, handoffDurability, readHeld } from './handoff-node.js';
+import { type HandoffNode, handoffDurability } from './handoff-node.js';
 
 export class OrphanHandOver {
   readonly #node: HandoffNode;

@@ -4,8 +4,8 @@
  * one partition at a time (`orphan-hand-over.ts`).
  */
 import { BackgroundLoop } from '../background/loop.js';
+import { inPartsOfBytes } from '../in-parts.js';
 import { StoreError } from '../ports/store.js';
-import type { ScannedRow } from '../replica/partition-scan.js';
 import type { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import { Departures } from './departures.js';
@@ -97,24 +97,12 @@ export class OrphanSweep extends BackgroundLoop {
       const orphans = rows
         .filter(({ address }) => !ownsKey(this.#node, address) && !this.#hints.isHinted(address))
         .filter(({ address }) => !this.#isCleared(partition, keyspaces.ofRow(address).n));
-      for (let from = 0; from < orphans.length; ) {
-        const to = sliceEnd(orphans, from);
-        if (!(await governor.admit('hints', to - from)) || this.pause.isStopped) return false;
-        await Promise.all(orphans.slice(from, to).map((orphan) => this.#handOver.handOver(orphan)));
-        from = to;
+      for (const some of inPartsOfBytes(orphans, ({ record }) => record.length, SWEEP_BYTES_MAX, SWEEP_ORPHANS)) {
+        if (!(await governor.admit('hints', some.length)) || this.pause.isStopped) return false;
+        await Promise.all(some.map((orphan) => this.#handOver.handOver(orphan)));
       }
       return !this.pause.isStopped;
     });
     return looked;
   }
-}
-
-function sliceEnd(orphans: readonly ScannedRow[], from: number): number {
-  let to = from;
-  let bytes = 0;
-  while (to < orphans.length && to - from < SWEEP_ORPHANS && bytes < SWEEP_BYTES_MAX) {
-    bytes += orphans[to]?.record.length ?? 0;
-    to++;
-  }
-  return to;
 }

@@ -25,14 +25,6 @@ import { processAt } from './own-id.js';
 import type { OwnMembership } from './own-membership.js';
 import type { MembershipPlan } from './plan.js';
 
-/** For INFO, and for those who measure. */
-export interface MembershipFigures extends GossipFigures {
-  /** Exchanges that this node has begun, since it started. */
-  readonly gossips: number;
-  /** Bytes that it has sent and got in exchanges, asked or answering. */
-  readonly gossipBytes: number;
-}
-
 const NO_LINKS: GossipLinks = {
   isReachable: () => false,
   isElsewhere: () => false,
@@ -56,8 +48,6 @@ export class GossipMembership implements ElasticMembership {
   #copyFound: () => void = () => undefined;
   #links: GossipLinks = NO_LINKS;
   #roundCount = 0;
-  #gossips = 0;
-  #bytes = 0;
   #lastUs: number | undefined;
 
   constructor(own: OwnMembership, plan: MembershipPlan, contact: Contact) {
@@ -130,17 +120,10 @@ export class GossipMembership implements ElasticMembership {
 
   /** Answers `QUERY_KIND.gossip`. */
   readonly answer: AnswerQuery = (from, body, answer, address = from) => {
-    this.#bytes += body.length;
-    answerGossip(this.#own, { id: from, address }, Buffer.from(body)).then(
-      (reply) => {
-        this.#bytes += reply.length;
-        answer(reply);
-      },
-      (error: unknown) => {
-        this.#own.failed(error, 'gossip could not be answered');
-        answer(Buffer.alloc(0));
-      },
-    );
+    answerGossip(this.#own, { id: from, address }, Buffer.from(body)).then(answer, (error: unknown) => {
+      this.#own.failed(error, 'gossip could not be answered');
+      answer(Buffer.alloc(0));
+    });
   };
 
   /** Equal where two nodes know the same of the members, and of who holds what. */
@@ -202,14 +185,12 @@ export class GossipMembership implements ElasticMembership {
     return this.#own.knowledge.history.events;
   }
 
-  figures(): MembershipFigures {
+  figures(): GossipFigures {
     const { history, holdings } = this.#own.knowledge;
     return {
       events: history.events.length,
       historyDigest: history.digest.toString('hex'),
       holdingsDigest: holdings.digest.toString('hex'),
-      gossips: this.#gossips,
-      gossipBytes: this.#bytes,
       lastGossipMsAgo: this.#lastUs && Math.round((this.#own.world.clock.monotonicUs() - this.#lastUs) / 1000),
     };
   }
@@ -333,12 +314,7 @@ export class GossipMembership implements ElasticMembership {
   }
 
   #exchange(other: Speaker, ask: AskGossip): Promise<string | undefined> {
-    this.#gossips++;
     this.#lastUs = this.#own.world.clock.monotonicUs();
-    return exchange(this.#own, other, async (body) => {
-      const reply = await ask(body);
-      this.#bytes += body.length + (typeof reply === 'string' ? 0 : reply.length);
-      return reply;
-    });
+    return exchange(this.#own, other, ask);
   }
 }

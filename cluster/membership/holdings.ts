@@ -18,10 +18,6 @@ export class Holdings {
     return this.#byNode.values();
   }
 
-  get size(): number {
-    return this.#byNode.size;
-  }
-
   get digest(): Buffer {
     return this.#digest;
   }

@@ -10,6 +10,8 @@
  * | e, dot (14)      | the event, see `event.ts` | |
  * | h, node id (20)  | the holding, see `holding.ts` | |
  */
+
+import { pagesOf } from '../background/store-pages.js';
 import type { Log } from '../ports/log.js';
 import { type Store, StoreError, type StoreWrite } from '../ports/store.js';
 import type { NodeId } from '../ring/ring.js';
@@ -115,16 +117,7 @@ export class MembershipRows {
 }
 
 async function* rowsOf(store: Store, from: Buffer, to: Buffer): AsyncGenerator<{ key: Buffer; value: Buffer }> {
-  const scan = store.scan(from, to);
-  try {
-    for (;;) {
-      const rows = await scan.next(SCAN_ROWS);
-      yield* rows;
-      if (rows.length < SCAN_ROWS) return;
-    }
-  } finally {
-    await scan.close();
-  }
+  for await (const rows of pagesOf(store, { from, to }, SCAN_ROWS)) yield* rows;
 }
 
 function checkFormat(value: Buffer): void {

@@ -10,7 +10,8 @@
  * `process` is another number in each life of a node. An empty answer says that the question could not be taken.
  */
 import { readU32, writeU32 } from '../version/words.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+import { MalformedFields } from '../wire/byte-fields.js';
+import { decode, encode, enumOf, fieldsOf, prefixed, restOf, TEXT, U32 } from '../wire/codecs.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { BATCH_BYTES_KEPT } from './limits.js';
 import { type ChannelKind, TOPIC_KINDS, type TopicCount } from './topics.js';
@@ -34,34 +35,24 @@ export interface Told {
 /** Takes the messages of a batch, in their order. `message` is good only during the call. */
 export type TakeMessage = (kind: ChannelKind, channel: string, message: Buffer) => void;
 
+const TOPIC = fieldsOf<TopicCount>({ kind: enumOf(TOPIC_KINDS), count: U32, name: TEXT });
+const TOLD = prefixed(CODES.tell, fieldsOf<Told>({ process: U32, part: enumOf(PARTS), topics: restOf(TOPIC) }));
+
 export const GREETING = Buffer.of(CODES.greet);
 
-export function encodeTold({ process, part, topics }: Told): Buffer {
-  const writer = new FieldWriter().u8(CODES.tell).u32(process).u8(PARTS.indexOf(part));
-  for (const { kind, name, count } of topics) writer.u8(TOPIC_KINDS.indexOf(kind)).u32(count).text(name);
-  return writer.finish();
+export function encodeTold(told: Told): Buffer {
+  return encode(TOLD, told);
 }
 
 /** Returns what was told, or what else it was. Messages go to `take`. Throws `MalformedFields`. */
 export function readMessage(body: Buffer, take: TakeMessage): Told | 'greeting' | 'messages' {
-  const reader = new FieldReader(body);
-  const code = reader.u8();
+  const code = body[0];
   if (code === CODES.greet) return 'greeting';
   if (code === CODES.publish) {
     readBatch(body, take);
     return 'messages';
   }
-  if (code !== CODES.tell) throw new MalformedFields(`a message ${code} is not known`);
-  const process = reader.u32();
-  const part = PARTS[reader.u8()];
-  if (part === undefined) throw new MalformedFields('a part is not known');
-  const topics: TopicCount[] = [];
-  while (!reader.isAtEnd()) {
-    const kind = TOPIC_KINDS[reader.u8()];
-    if (kind === undefined) throw new MalformedFields('a kind of topics is not known');
-    topics.push({ kind, count: reader.u32(), name: reader.text() });
-  }
-  return { process, part, topics };
+  return decode(TOLD, body);
 }
 
 /** HOT PATH. */

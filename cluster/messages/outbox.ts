@@ -1,11 +1,11 @@
 /** HOT PATH. The messages for one other node: those of a turn are one frame, and each is sent once. */
 import type { Timers } from '../ports/timers.js';
-import type { Peer, ReplyHandler } from '../wire/peer.js';
+import type { Peer, QueryHandler } from '../wire/peer.js';
 import { BATCH_BYTES_MAX, UNANSWERED_BYTES_MAX } from './limits.js';
 import { MessageBatch } from './message.js';
 import type { ChannelKind } from './topics.js';
 
-export class Outbox implements ReplyHandler {
+export class Outbox implements QueryHandler {
   readonly #peer: Pick<Peer, 'query'>;
   readonly #timers: Pick<Timers, 'endOfTurn'>;
   readonly #answered: () => void;
@@ -48,14 +48,6 @@ export class Outbox implements ReplyHandler {
   /** The messages are lost, or nobody knows. They are not sent again: nobody is to get one twice. */
   failed(): void {
     this.forwardReplied();
-  }
-
-  putReplied(): never {
-    throw new Error('messages were answered as an object');
-  }
-
-  getReplied(): never {
-    throw new Error('messages were answered as an object');
   }
 
   #send(): void {

@@ -40,13 +40,8 @@ export class Fallbacks {
  * The primary that this node keeps an object for, if it is not a primary itself: the first one that is unreachable.
  */
 export function primaryCoveredLocally(targets: readonly Target[], n: number): NodeId | undefined {
-  let first: NodeId | undefined;
-  for (let place = 0; place < n && place < targets.length; place++) {
-    const target = targets[place];
-    if (target?.peer?.reachable() === false) return target.id;
-    first ??= target?.id;
-  }
-  return first;
+  const primaries = targets.slice(0, n);
+  return (primaries.find(({ peer }) => peer?.reachable() === false) ?? primaries.at(0))?.id;
 }
 
 /**

@@ -10,7 +10,7 @@ import type { Placement } from '../placement/placement.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { siblingCount } from '../version/encoded.js';
-import type { Peer, ReplyHandler } from '../wire/peer.js';
+import type { Peer, QueryHandler } from '../wire/peer.js';
 import type { ReadDependencies } from './dependencies.js';
 import { GetOperation, type ReadDone } from './get.js';
 import type { Hedgeable } from './hedge.js';
@@ -72,7 +72,7 @@ export class GetsTogether<T> {
   }
 }
 
-class VersionCheck<T> implements ReplyHandler, Hedgeable {
+class VersionCheck<T> implements QueryHandler, Hedgeable {
   readonly gets: PendingGet<T>[] = [];
   readonly #node: ReadDependencies;
   readonly #done: ReadDone<T>;
@@ -115,23 +115,11 @@ class VersionCheck<T> implements ReplyHandler, Hedgeable {
     }
   }
 
-  failed(): void {
-    this.#readAll();
-  }
-
   late(): void {
-    this.#readAll();
+    this.failed();
   }
 
-  putReplied(): void {
-    throw new Error('a version check was answered as a put');
-  }
-
-  getReplied(): void {
-    throw new Error('a version check was answered as a get');
-  }
-
-  #readAll(): void {
+  failed(): void {
     if (this.#ended) return;
     this.#ended = true;
     for (const get of this.gets) this.#readAlone(get);

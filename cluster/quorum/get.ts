@@ -19,7 +19,7 @@ import {
   versionFingerprint,
 } from '../version/encoded.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
-import type { Peer, ReplyHandler } from '../wire/peer.js';
+import type { GetHandler, Peer } from '../wire/peer.js';
 import type { ReadDependencies } from './dependencies.js';
 import { localReplicaCounts, primaryCoveredLocally } from './fallbacks.js';
 import type { Hedgeable } from './hedge.js';
@@ -46,7 +46,7 @@ export function readAlone(node: ReadDependencies, address: Address): ObjectBytes
   return object;
 }
 
-export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
+export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
   readonly #node: ReadDependencies;
   readonly #address: Address;
   readonly #keyspace: KeyspaceRow;
@@ -116,9 +116,7 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
     if (this.#finished || this.#hasEnded(peer)) return;
     // Fallbacks only replace primaries: N nodes in all.
     if (this.#tally.attainable >= this.#placement.n) return;
-    this.#asking = true;
-    if (this.#askNext(this.#node.world.clock.monotonicUs())) this.#node.counters.hedged_reads++;
-    this.#asking = false;
+    if (this.#asksOneMore()) this.#node.counters.hedged_reads++;
     this.#advance();
   }
 
@@ -143,14 +141,6 @@ export class GetOperation<T> implements ReplyHandler, LoadWaiter, Hedgeable {
     if (this.#asking) return;
     if (!this.#finished) this.#askUntilEnough(this.#node.world.clock.monotonicUs());
     this.#advance();
-  }
-
-  putReplied(): void {
-    throw new Error('a get was answered as a put');
-  }
-
-  forwardReplied(): void {
-    throw new Error('a get was answered as a forwarded request');
   }
 
   #readOthers(local: ObjectBytes | null, nowUs: number): void {

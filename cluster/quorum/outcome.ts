@@ -65,6 +65,16 @@ export function moreTelling(first: Failure, second: Failure): Failure {
   return weight(second) > weight(first) ? second : first;
 }
 
+/** Returns the callback for each of `count` writes. After the last one, `done` gets their combined outcome. */
+export function afterAll(count: number, done: (failure: Failure | undefined) => void): typeof done {
+  const outcome = new SharedOutcome();
+  let missing = count;
+  return (failure) => {
+    outcome.add(failure);
+    if (--missing === 0) done(outcome.failure);
+  };
+}
+
 /** The combined outcome of several writes. */
 export class SharedOutcome {
   #failed: Failure | undefined;

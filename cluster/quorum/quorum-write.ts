@@ -11,25 +11,24 @@
 
 import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
-import type { Placement } from '../placement/placement.js';
+import { type Placement, roleAt } from '../placement/placement.js';
 import { countReachable, isReachable } from '../placement/target.js';
 import { FSYNC, type LoadWaiter, REFUSED, STORED, type StoreAnswer, type WriteWaiter } from '../replica/replica.js';
 import type { NodeId } from '../ring/ring.js';
 import { isPast } from '../wire/forward-stamp.js';
 import { AS_LEAD } from '../wire/limits.js';
-import type { Peer, ReplyHandler } from '../wire/peer.js';
+import type { Peer, PutHandler } from '../wire/peer.js';
 import type { WriteDependencies } from './dependencies.js';
 import { type DurabilityPlan, durabilityPlan } from './durability.js';
 import { Fallbacks, primaryCoveredLocally } from './fallbacks.js';
 import { beforeWriting, ofPart } from './outcome.js';
 import { PUT_LEADER_INELIGIBLE, PUT_STORE_FAILED, PUT_STORED } from './put-status.js';
 import type { Policy, ReplicateDone, RowPut } from './row-put.js';
-import { SyncElsewhere } from './sync-elsewhere.js';
 import { QUORUM_FAILED, QUORUM_MET, Tally } from './tally.js';
 import type { WriteAge } from './writes-in-flight.js';
 import { FLUSHED, NOT_IN_MEMORY, WrittenObjects } from './written-objects.js';
 
-export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
+export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   readonly #node: WriteDependencies;
   readonly #rows: readonly RowPut[];
   readonly #keyspace: KeyspaceRow;
@@ -125,14 +124,6 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
   failed(peer: Peer, reason: 'unreachable' | 'timeout' | 'refused'): void {
     this.#objects.mayBeInFlight();
     this.#missed(peer.id, reason !== 'refused');
-  }
-
-  getReplied(): void {
-    throw new Error('a put was answered as a get');
-  }
-
-  forwardReplied(): void {
-    throw new Error('a put was answered as a forwarded request');
   }
 
   /** As `start`. `unknown`: what a key that is not in memory counts as. */
@@ -267,12 +258,15 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
    */
   #missed(id: NodeId, failed: boolean): void {
     const primary = this.#fallbacks?.meantFor(id) ?? id;
-    if (primary !== this.#coveredPrimary && !this.#isReceiver(primary)) {
-      const needed = !this.#isTransitional(primary) && (failed || this.#tally.attainable - 1 < this.#w);
+    const { targets } = this.#placement;
+    const place = targets.findIndex((target) => target.id === primary);
+    const role = roleAt(this.#placement, place);
+    if (primary !== this.#coveredPrimary && role !== 'receiver') {
+      const needed = role !== 'retiring' && (failed || this.#tally.attainable - 1 < this.#w);
       if (needed && !this.#finished && this.#keyspace.sloppy && this.#sendToFallback(primary)) return;
       // Hints are only for nodes that are down; anti-entropy repairs a slow node. A retiring holder gets them because it becomes a
       // primary again at once if the ring changes back. A receiver needs none: it fetches the whole partition.
-      if (this.#isDown(primary)) for (const { address } of this.#rows) this.#node.hints.note(primary, address);
+      if (!isReachable(targets[place])) for (const { address } of this.#rows) this.#node.hints.note(primary, address);
     }
     this.#count(false);
   }
@@ -293,17 +287,6 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
     return false;
   }
 
-  #isReceiver(id: NodeId): boolean {
-    const { targets, n, receivers } = this.#placement;
-    for (let place = n; place < n + receivers; place++) if (targets[place]?.id === id) return true;
-    return false;
-  }
-
-  #isDown(id: NodeId): boolean {
-    const target = this.#placement.targets.find((candidate) => candidate.id === id);
-    return target !== undefined && !isReachable(target);
-  }
-
   /** The local store has failed; other replicas may still store the objects. */
   #failedLocally(failure: Failure): void {
     if (!this.#sent) {
@@ -317,6 +300,7 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
     else this.#missed(own.id, true);
   }
 
+  /** For `fsync-one`: sends the objects again to one replica after the other, until one has synced them. */
   #syncElsewhere(failure: Failure): void {
     const { targets, written } = this.#placement;
     const holders = targets.flatMap(({ id, peer }, place) =>
@@ -325,15 +309,18 @@ export class QuorumWrite implements ReplyHandler, WriteWaiter, LoadWaiter {
     // The write waits for this response, which does not count towards W.
     this.#tally.expect(1);
     this.#objects.mayBeInFlight();
-    new SyncElsewhere(
-      holders,
-      (peer, handler) => this.#objects.send(peer, handler, FSYNC),
-      (synced) => {
-        this.#requiredSafe = synced;
-        if (!synced && !this.#finished) this.#finish(failure);
-        this.#count(false);
-      },
-    ).start();
+    const end = (synced: boolean): void => {
+      this.#requiredSafe = synced;
+      if (!synced && !this.#finished) this.#finish(failure);
+      this.#count(false);
+    };
+    const putReplied = (_peer: Peer, status: number): void => (status === PUT_STORED ? end(true) : tryNext());
+    const tryNext = (): void => {
+      const peer = holders.shift();
+      if (peer === undefined) end(false);
+      else this.#objects.send(peer, { putReplied, failed: tryNext }, FSYNC);
+    };
+    tryNext();
   }
 
   #count(acknowledged: boolean): void {

@@ -47,7 +47,7 @@ export class ReplicaRequests implements Omit<PeerRequests, 'forward' | 'forwardT
     compares = false,
   ): void {
     if (this.#refuses(from, requestId, object)) return;
-    const waiter = new InboundPut(from, requestId);
+    const waiter = new InboundPut(from, requestId, 1);
     const { replica } = this.#node;
     const answer = replica.merge(address, object, durability, waiter);
     if (compares && answer !== REFUSED) {
@@ -68,7 +68,7 @@ export class ReplicaRequests implements Omit<PeerRequests, 'forward' | 'forwardT
   ): void {
     if (this.#refuses(from, requestId, object)) return;
     const { hints, replica } = this.#node;
-    const waiter = new InboundPuts(from, requestId, 2);
+    const waiter = new InboundPut(from, requestId, 2);
     // Two batches in any order. Nothing is acknowledged before both are stored, and one without the other does no harm:
     // a hint without an object is dropped, and the orphan sweep finds an object without a hint.
     if (replica.merge(address, object, durability, waiter) === STORED) waiter.stored(undefined);
@@ -85,7 +85,7 @@ export class ReplicaRequests implements Omit<PeerRequests, 'forward' | 'forwardT
     const { addresses, objects } = rows;
     if (objects.some((object) => this.#refuses(from, requestId, object))) return;
     const { hints, replica } = this.#node;
-    const waiter = new InboundPuts(from, requestId, target === undefined ? 1 : 1 + addresses.length);
+    const waiter = new InboundPut(from, requestId, target === undefined ? 1 : 1 + addresses.length);
     if (mergeTogether(replica, rows, durability, waiter) === STORED) waiter.stored(undefined);
     if (target === undefined) return;
     for (const address of addresses) {
@@ -100,7 +100,7 @@ export class ReplicaRequests implements Omit<PeerRequests, 'forward' | 'forwardT
     }
     const object = this.#node.replica.peek(address);
     if (object === undefined) {
-      this.#node.replica.load(address, new InboundGet(from, requestId, fingerprint));
+      this.#node.replica.load(address, replyWhenLoaded(from, requestId, fingerprint));
     } else {
       const held = object === null ? 0 : this.#node.replica.fingerprint(address, object);
       replyWith(from, requestId, fingerprint, object, held);
@@ -120,7 +120,9 @@ export class ReplicaRequests implements Omit<PeerRequests, 'forward' | 'forwardT
 }
 
 /** Waits until objects and hints are stored. */
-class InboundPuts implements WriteWaiter {
+class InboundPut implements WriteWaiter {
+  /** The status if all goes well. */
+  success = PUT_STORED;
   readonly #from: Inbound;
   readonly #requestId: number;
   #awaited: number;
@@ -135,42 +137,18 @@ class InboundPuts implements WriteWaiter {
 
   stored(failure: Failure | undefined): void {
     this.#failure ??= failure;
-    if (--this.#awaited === 0) this.#from.replyPut(this.#requestId, putStatus(this.#failure));
+    if (--this.#awaited === 0)
+      this.#from.replyPut(this.#requestId, this.#failure ? putStatus(this.#failure) : this.success);
   }
 }
 
-class InboundPut implements WriteWaiter {
-  /** The status if all goes well. */
-  success = PUT_STORED;
-  readonly #from: Inbound;
-  readonly #requestId: number;
-
-  constructor(from: Inbound, requestId: number) {
-    this.#from = from;
-    this.#requestId = requestId;
-  }
-
-  stored(failure: Failure | undefined): void {
-    this.#from.replyPut(this.#requestId, failure === undefined ? this.success : putStatus(failure));
-  }
-}
-
-class InboundGet implements LoadWaiter {
-  readonly #from: Inbound;
-  readonly #requestId: number;
-  readonly #fingerprint: number;
-
-  constructor(from: Inbound, requestId: number, fingerprint: number) {
-    this.#from = from;
-    this.#requestId = requestId;
-    this.#fingerprint = fingerprint;
-  }
-
-  loaded(failure: Failure | undefined, object: ObjectBytes | undefined): void {
-    if (failure !== undefined) this.#from.decline(this.#requestId);
-    else if (object === undefined) replyWith(this.#from, this.#requestId, this.#fingerprint, null, 0);
-    else replyWith(this.#from, this.#requestId, this.#fingerprint, object, versionFingerprint(object));
-  }
+function replyWhenLoaded(from: Inbound, requestId: number, asked: number): LoadWaiter {
+  return {
+    loaded(failure, object) {
+      if (failure !== undefined) from.decline(requestId);
+      else replyWith(from, requestId, asked, object ?? null, object === undefined ? 0 : versionFingerprint(object));
+    },
+  };
 }
 
 /** `asked` and `held` are fingerprints. 0: no object. */
@@ -180,7 +158,6 @@ function replyWith(from: Inbound, requestId: number, asked: number, object: Obje
   else from.replyGet(requestId, false, object, objectLength(object));
 }
 
-function putStatus(failure: Failure | undefined): number {
-  if (failure === undefined) return PUT_STORED;
+function putStatus(failure: Failure): number {
   return failure.code === 'Overloaded' ? PUT_OVERLOADED : PUT_STORE_FAILED;
 }

@@ -9,12 +9,11 @@ import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
 import { whenKnown } from '../replica/when-known.js';
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
 import type { WriteDependencies } from './dependencies.js';
 import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from './limits.js';
-import { SharedOutcome } from './outcome.js';
+import { afterAll } from './outcome.js';
 import { QuorumWrite } from './quorum-write.js';
-import type { Policy, ReplicateDone, RowPut } from './row-put.js';
+import { addValueBytes, type Policy, type ReplicateDone, type RowPut } from './row-put.js';
 
 /**
  * Writes rows, each group in one step. Keys that are not in memory are loaded first. Calls `done` once all rows are written
@@ -38,10 +37,9 @@ export function replicateLoaded(
   const groups = groupsOf(node, rows);
   if (groups.length === 1 && groups[0].isOneStep) return groups[0].start(node, policy, done);
   if (rows.some(({ address }) => node.replica.peek(address) === undefined)) return false;
-  const parts = new Parts(rows.length, policy, done);
+  const ended = afterAll(groups.length, (failure) => done(failure, []));
   for (const group of groups) {
-    if (group.isOneStep && group.start(node, parts.policy, parts.doneFor(group.positions))) continue;
-    for (const position of group.positions) replicate(node, [rows[position]], parts.policy, parts.doneFor([position]));
+    if (!group.isOneStep || !group.start(node, policy, ended)) replicateSeparately(node, group.rows, policy, ended);
   }
   if (rows.length === 0) done(undefined, []);
   return true;
@@ -54,8 +52,8 @@ export function replicateSeparately(
   policy: Policy,
   done: ReplicateDone,
 ): void {
-  const parts = new Parts(rows.length, policy, done);
-  for (const [position, row] of rows.entries()) replicate(node, [row], parts.policy, parts.doneFor([position]));
+  const ended = afterAll(rows.length, (failure) => done(failure, []));
+  for (const row of rows) replicate(node, [row], policy, ended);
 }
 
 /** Whether the rows would be written in one step. */
@@ -92,44 +90,13 @@ function replicateWhenLoaded(
   });
 }
 
-/** Collects the results of rows that take several writes. */
-class Parts {
-  /** For each of these writes. */
-  readonly policy: Policy;
-  readonly #done: ReplicateDone;
-  readonly #objects: ObjectBytes[] = [];
-  readonly #outcome = new SharedOutcome();
-  #missingRows: number;
-
-  constructor(rowCount: number, policy: Policy, done: ReplicateDone) {
-    // Objects are kept until the last write has ended.
-    this.policy = policy.reusesMemory === true ? { ...policy, reusesMemory: false } : policy;
-    this.#done = done;
-    this.#missingRows = rowCount;
-  }
-
-  /** For the write of the rows at these positions. */
-  doneFor(positions: readonly number[]): ReplicateDone {
-    return (failure, objects) => {
-      this.#outcome.add(failure);
-      for (const [at, object] of objects.entries()) this.#objects[positions[at]] = object;
-      this.#missingRows -= positions.length;
-      if (this.#missingRows === 0) this.#done(this.#outcome.failure, this.#objects);
-    };
-  }
-}
-
-function bytesOf({ address, written, made }: RowPut): number {
-  let bytes = address.key.length + (made?.length ?? 0);
-  for (const { value } of written) bytes += value.length;
-  return bytes;
+function bytesOf(row: RowPut): number {
+  return addValueBytes(row.address.key.length, row);
 }
 
 /** Rows that are one write. */
 class Group {
   readonly rows: RowPut[] = [];
-  /** The positions of its rows in the caller's array. */
-  readonly positions: number[] = [];
   #bytes = 0;
 
   constructor(
@@ -137,9 +104,8 @@ class Group {
     readonly placement: Placement,
   ) {}
 
-  add(row: RowPut, position: number, bytes: number): void {
+  add(row: RowPut, bytes: number): void {
     this.rows.push(row);
-    this.positions.push(position);
     this.#bytes += bytes;
   }
 
@@ -166,8 +132,7 @@ function groupsOf(node: WriteDependencies, rows: readonly RowPut[]): Group[] {
   const groups: Group[] = [];
   const isApart = hasTwice(rows);
   let group: Group | undefined;
-  for (let position = 0; position < rows.length; position++) {
-    const row = rows[position];
+  for (const row of rows) {
     const keyspace = node.keyspaces.ofRow(row.address);
     const placement = node.routes.placement(row.address.partition, keyspace.n);
     const bytes = bytesOf(row);
@@ -180,7 +145,7 @@ function groupsOf(node: WriteDependencies, rows: readonly RowPut[]): Group[] {
       group = new Group(keyspace, placement);
       groups.push(group);
     }
-    group.add(row, position, bytes);
+    group.add(row, bytes);
   }
   return groups;
 }

@@ -22,7 +22,7 @@ export interface Policy {
   readonly asLeader?: boolean;
   /** Other replicas get the `made` objects even if the local store is full. The caller must then switch this node to a new actor. */
   readonly isDue?: boolean;
-  /** The `made` objects need not reach a store together. This is their minimum durability. */
+  /** Only with `merges`: the minimum durability of a bulk write. */
   readonly loose?: 'log' | 'fsync';
   /** All rows are `made`, and go to the others as they are. The local replica merges them too, and the write waits for it. */
   readonly merges?: boolean;
@@ -39,13 +39,20 @@ export interface Policy {
 }
 
 /**
- * `objects`: what the coordinator holds now of each row, in their order. After a failure some may be missing.
+ * `objects`: what the coordinator holds now of each row, in their order. Empty if nothing was sent, or if the rows took several writes.
  */
 export type ReplicateDone = (failure: Failure | undefined, objects: readonly ObjectBytes[]) => void;
 
 /** A row that merges `made`, which is final, into what the replicas hold. */
 export function madeRow(address: Address, made: ObjectBytes): RowPut {
   return { address, context: undefined, written: [], made };
+}
+
+/** `sum` plus the bytes that the row writes. */
+export function addValueBytes(sum: number, { written, made }: RowPut): number {
+  let bytes = sum + (made?.length ?? 0);
+  for (const { value } of written) bytes += value.length;
+  return bytes;
 }
 
 /** For the rows of a new collection. Nothing rejects. */

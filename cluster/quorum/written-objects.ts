@@ -9,10 +9,10 @@ import type { ObjectBytes } from '../version/codec.js';
 import { highestCounter, replacingBytes } from '../version/encoded.js';
 import type { RowGroup } from '../version/row-group.js';
 import { UNCOPIED_BYTES_MIN } from '../wire/limits.js';
-import type { Peer, ReplyHandler } from '../wire/peer.js';
+import type { Peer, PutHandler } from '../wire/peer.js';
 import type { WriteDependencies } from './dependencies.js';
 import { TOO_MANY_ACTORS } from './put-refusals.js';
-import type { Policy, RowPut } from './row-put.js';
+import { addValueBytes, type Policy, type RowPut } from './row-put.js';
 import { highestSeen, joinMade, siblingsRefusal, successorOf } from './successor.js';
 
 export const NOT_IN_MEMORY = 0;
@@ -40,12 +40,7 @@ export class WrittenObjects {
     this.#node = node;
     this.#rows = rows;
     this.#policy = policy;
-    let bytes = 0;
-    for (const { written, made } of rows) {
-      if (made !== undefined) bytes += made.length;
-      for (const { value } of written) bytes += value.length;
-    }
-    this.valueBytes = bytes;
+    this.valueBytes = rows.reduce(addValueBytes, 0);
   }
 
   /** Makes all objects, or says why not. `unknown`: what a key that is not in memory counts as. */
@@ -79,9 +74,7 @@ export class WrittenObjects {
       if (merges) return replica.merge(address, this.all[0], durability, waiter);
       return replica.store(address, this.all[0], durability, waiter);
     }
-    const { loose, isSeparable } = this.#policy;
-    const isWhole =
-      !merges && loose === undefined && isSeparable !== true && rows.some(({ made }) => made !== undefined);
+    const isWhole = !merges && this.#policy.isSeparable !== true && rows.some(({ made }) => made !== undefined);
     this.#group = { addresses: rows.map(({ address }) => address), objects: this.all, isWhole };
     replica.ahead.again();
     if (merges) return mergeTogether(replica, this.#group, durability, waiter);
@@ -89,7 +82,7 @@ export class WrittenObjects {
   }
 
   /** Sends the objects to a peer, for itself. */
-  send(peer: Peer, handler: ReplyHandler, safety: number): void {
+  send(peer: Peer, handler: PutHandler, safety: number): void {
     const object = this.all[0];
     const { address } = this.#rows[0];
     if (this.#group !== undefined) peer.putTogether(handler, undefined, this.#group, safety);
@@ -98,7 +91,7 @@ export class WrittenObjects {
   }
 
   /** Sends the objects to a peer that is a fallback for `primary`. */
-  sendInstead(peer: Peer, handler: ReplyHandler, safety: number, primary: NodeId): void {
+  sendInstead(peer: Peer, handler: PutHandler, safety: number, primary: NodeId): void {
     const object = this.all[0];
     if (this.#group !== undefined) peer.putTogether(handler, primary, this.#group, safety);
     else peer.putHinted(handler, primary, this.#rows[0].address, safety, object, object.length);

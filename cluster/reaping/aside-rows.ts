@@ -1,17 +1,17 @@
 /** What becomes of the rows that a node has set aside: they are merged back, or the copy of another node takes their place. */
 import type { Governor } from '../background/governor.js';
 import { pullPartition } from '../background/pull.js';
-import type { Failure } from '../failure.js';
+import { mergeRow } from '../background/replica-calls.js';
+import { pagesOf } from '../background/store-pages.js';
 import type { Keyspaces } from '../keyspaces/keyspaces.js';
 import type { Store } from '../ports/store.js';
 import type { World } from '../ports/world.js';
 import { readRow } from '../replica/partition-scan.js';
-import { LOG, type Replica, STORED } from '../replica/replica.js';
-import type { Address } from '../ring/address.js';
+import { LOG, type Replica } from '../replica/replica.js';
 import type { Partition } from '../ring/slots.js';
 import { partitionRange, STORAGE_KIND, storedAddress } from '../storage/layout.js';
 import { writeRows } from '../storage/store-calls.js';
-import { objectLength } from '../version/encoded.js';
+import { objectAlone } from '../version/encoded.js';
 import type { Peer } from '../wire/peer.js';
 import { ASIDE_ROWS, SETTLED_A_UNIT } from './limits.js';
 
@@ -40,7 +40,9 @@ export class AsideRows {
     return pullPartition(source, partition, async (rows) => {
       if (!(await governor.admit('transfer', rows.length)) || this.#isStopped()) return false;
       const wanted = rows.filter(({ address }) => keyspaces.ofRow(address).n === n);
-      const merged = await Promise.all(wanted.map(({ address, object }) => this.#merge(address, object)));
+      const merged = await Promise.all(
+        wanted.map(({ address, object }) => mergeRow(this.#parts.replica, address, object, LOG)),
+      );
       this.totals.fetched += wanted.length;
       return merged.every((isStored) => isStored);
     });
@@ -48,43 +50,27 @@ export class AsideRows {
 
   /** Removes the rows from the store, and merges them into the own copy if they hold. Rejects with `StoreError`. */
   async empty(partition: Partition, n: number, what: 'merge back' | 'throw away'): Promise<boolean> {
-    const { governor, keyspaces, store, world } = this.#parts;
-    const { from, to } = partitionRange(STORAGE_KIND.aside, partition);
-    const scan = store.scan(from, to);
-    try {
-      for (;;) {
-        const rows = await scan.next(ASIDE_ROWS);
-        const units = Math.ceil(rows.length / SETTLED_A_UNIT);
-        if (!(await governor.admit('transfer', units)) || this.#isStopped()) return false;
-        const mine = rows.filter(({ key }) => keyspaces.ofRow(storedAddress(key)).n === n);
-        if (what === 'merge back') {
-          const kept = await Promise.all(
-            mine.map((row) => {
-              const read = readRow(row, world.log);
-              return (
-                read === undefined || this.#merge(read.address, read.record.subarray(0, objectLength(read.record)))
-              );
-            }),
-          );
-          if (!kept.every((isStored) => isStored)) return false;
-        }
-        await writeRows(
-          store,
-          mine.map(({ key }) => ({ key, value: undefined })),
-          false,
+    const { governor, keyspaces, replica, store, world } = this.#parts;
+    for await (const rows of pagesOf(store, partitionRange(STORAGE_KIND.aside, partition), ASIDE_ROWS)) {
+      const units = Math.ceil(rows.length / SETTLED_A_UNIT);
+      if (!(await governor.admit('transfer', units)) || this.#isStopped()) return false;
+      const mine = rows.filter(({ key }) => keyspaces.ofRow(storedAddress(key)).n === n);
+      if (what === 'merge back') {
+        const kept = await Promise.all(
+          mine.map((row) => {
+            const read = readRow(row, world.log);
+            return read === undefined || mergeRow(replica, read.address, objectAlone(read.record), LOG);
+          }),
         );
-        this.totals[what === 'merge back' ? 'mergedBack' : 'thrownAway'] += mine.length;
-        if (rows.length < ASIDE_ROWS) return true;
+        if (!kept.every((isStored) => isStored)) return false;
       }
-    } finally {
-      await scan.close();
+      await writeRows(
+        store,
+        mine.map(({ key }) => ({ key, value: undefined })),
+        false,
+      );
+      this.totals[what === 'merge back' ? 'mergedBack' : 'thrownAway'] += mine.length;
     }
-  }
-
-  #merge(address: Address, object: Buffer): Promise<boolean> {
-    return new Promise((resolve) => {
-      const waiter = { stored: (failure: Failure | undefined) => resolve(failure === undefined) };
-      if (this.#parts.replica.merge(address, object, LOG, waiter) === STORED) resolve(true);
-    });
+    return true;
   }
 }

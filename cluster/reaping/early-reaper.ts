@@ -3,6 +3,8 @@
  * forgets them within seconds, once all primaries hold them and no other node has anything of the key (README.md). Elsewhere they only
  * leave memory.
  */
+
+import { addTo } from '../add-to.js';
 import type { Governor } from '../background/governor.js';
 import { BackgroundLoop } from '../background/loop.js';
 import type { Keyspaces } from '../keyspaces/keyspaces.js';
@@ -140,9 +142,7 @@ export class EarlyReaper extends BackgroundLoop {
 function byPartition(versions: readonly DeadVersion[]): Map<Partition, DeadVersion[]> {
   const byPartition = new Map<Partition, DeadVersion[]>();
   for (const version of versions) {
-    const some = byPartition.get(version.address.partition);
-    if (some === undefined) byPartition.set(version.address.partition, [version]);
-    else some.push(version);
+    addTo(byPartition, version.address.partition, version);
   }
   return byPartition;
 }

@@ -3,6 +3,7 @@
  * expired, or holds something else. It is done by the lead of the key, in its turn, and in the background. What was added elsewhere since stays.
  */
 
+import { addTo } from '../add-to.js';
 import type { Governor } from '../background/governor.js';
 import { BackgroundLoop } from '../background/loop.js';
 import type { SweepLocks } from '../collections/background-work.js';
@@ -77,9 +78,7 @@ export class ElementSweep extends BackgroundLoop {
       const byOwner = new Map<string, Address[]>();
       for (const element of expired.takeElements()) {
         const { owner } = element;
-        const some = byOwner.get(owner.name);
-        if (some === undefined) byOwner.set(owner.name, [element]);
-        else some.push(element);
+        addTo(byOwner, owner.name, element);
       }
       for (const elements of byOwner.values()) {
         const [{ owner }] = elements;

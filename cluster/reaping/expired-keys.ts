@@ -2,7 +2,10 @@
  * Tells of each expired key once in the whole cluster. Each replica lets go of the key by itself, and says so to one of them, the *teller*. That
  * is the first one that was there already when the key expired. A node that has just come back may lack the key, or have an old copy of it.
  */
+
+import { addTo } from '../add-to.js';
 import { ask } from '../background/peer-calls.js';
+import { inPartsOfBytes } from '../in-parts.js';
 import type { Keyspaces } from '../keyspaces/keyspaces.js';
 import type { PeerSet } from '../peers.js';
 import type { Routes } from '../placement/routes.js';
@@ -10,7 +13,8 @@ import { isReachable } from '../placement/target.js';
 import type { World } from '../ports/world.js';
 import { Address, isElement } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+import { readFields } from '../wire/byte-fields.js';
+import { encode, fieldsOf, restOf, TEXT, U8, U64 } from '../wire/codecs.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 import { EXPIRED_TOLD_BYTES, EXPIRED_TOLD_MAX } from './limits.js';
 
@@ -21,6 +25,7 @@ interface ExpiredKey {
 
 type Heard = (address: Address) => void;
 
+const KEYS = restOf(fieldsOf({ db: U8, expiryMs: U64, key: TEXT }));
 const TAKEN = Buffer.of(1);
 const NOT_TAKEN = Buffer.alloc(0);
 
@@ -90,18 +95,17 @@ export class ExpiredKeys {
       const teller = this.#tellerOf(key, except);
       // They have expired before this node was there, and others have told of them.
       if (teller === undefined) continue;
-      const some = byTeller.get(teller);
-      if (some === undefined) byTeller.set(teller, [key]);
-      else some.push(key);
+      addTo(byTeller, teller, key);
     }
     for (const [teller, some] of byTeller) {
       const peer = this.#peers.get(teller);
       if (peer === undefined) for (const key of some) this.#tellOf(key);
       else {
-        for (const part of inMessages(some)) {
-          const answer = await ask(peer, QUERY_KIND.expired, part.bytes);
-          if (typeof answer !== 'string' && answer.length > 0) for (const key of part.keys) this.#note(key);
-          else await this.#tell(part.keys, [...except, teller]);
+        for (const part of inPartsOfBytes(some, ({ address }) => address.key.length, EXPIRED_TOLD_BYTES)) {
+          const fields = part.map(({ address: { db, key }, expiryMs }) => ({ db, expiryMs, key }));
+          const answer = await ask(peer, QUERY_KIND.expired, encode(KEYS, fields));
+          if (typeof answer !== 'string' && answer.length > 0) for (const key of part) this.#note(key);
+          else await this.#tell(part, [...except, teller]);
         }
       }
     }
@@ -137,41 +141,10 @@ function nameOf({ address, expiryMs }: ExpiredKey): string {
   return `${expiryMs} ${address.name}`;
 }
 
-interface Message {
-  readonly keys: readonly ExpiredKey[];
-  /** For each key: `db` u8, expiry u64, length u32 and bytes of the key. Little-endian. */
-  readonly bytes: Buffer;
-}
-
-function* inMessages(keys: readonly ExpiredKey[]): Generator<Message> {
-  let [from, bytes] = [0, 0];
-  for (const [at, { address }] of keys.entries()) {
-    bytes += address.key.length;
-    if (bytes < EXPIRED_TOLD_BYTES && at < keys.length - 1) continue;
-    const some = keys.slice(from, at + 1);
-    const writer = new FieldWriter();
-    for (const {
-      address: { db, key },
-      expiryMs,
-    } of some)
-      writer.u8(db).u64(expiryMs).text(key);
-    yield { keys: some, bytes: writer.finish() };
-    [from, bytes] = [at + 1, 0];
-  }
-}
-
 /** Undefined: the message is cut off. */
 function readKeys(message: Buffer, partitionCount: number): readonly ExpiredKey[] | undefined {
-  const reader = new FieldReader(message);
-  const keys: ExpiredKey[] = [];
-  try {
-    while (!reader.isAtEnd()) {
-      const [db, expiryMs] = [reader.u8(), reader.u64()];
-      keys.push({ address: Address.of(db, reader.bytes(), partitionCount), expiryMs });
-    }
-  } catch (error) {
-    if (error instanceof MalformedFields) return undefined;
-    throw error;
-  }
-  return keys;
+  return readFields(message, KEYS.read)?.map(({ db, expiryMs, key }) => ({
+    address: Address.of(db, Buffer.from(key, 'latin1'), partitionCount),
+    expiryMs,
+  }));
 }

@@ -10,14 +10,13 @@ import type { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import { newestLiveSibling, versionFingerprint } from '../version/encoded.js';
 import type { HybridClock } from '../version/hybrid-clock.js';
-import { MalformedFields } from '../wire/byte-fields.js';
+import { readable } from '../wire/byte-fields.js';
 import type { AnswerQuery } from '../wire/queries.js';
 import { isReapable } from './age.js';
 import type { Forgotten } from './forgotten.js';
 import {
   type Candidate,
   decodeReapQuestion,
-  type ReapQuestion,
   ROUND_ABSENT,
   ROUND_DROP,
   ROUND_DROP_YOUNG,
@@ -110,8 +109,12 @@ export class LocalReaping {
 
   /** Answers `QUERY_KIND.reap`. */
   readonly answer: AnswerQuery = (_from, body, answer) => {
-    const question = this.#read(body);
-    if (question === undefined) {
+    const question = readable(() => decodeReapQuestion(body));
+    if (
+      question === undefined ||
+      !ROUNDS.includes(question.round) ||
+      question.partition >= this.#routes.partitionCount
+    ) {
       answer(Buffer.alloc(0));
       return;
     }
@@ -165,18 +168,6 @@ export class LocalReaping {
       this.#replica.load(address, {
         loaded: (failure, object) => take(failure === undefined ? (object ?? null) : undefined),
       });
-    }
-  }
-
-  #read(body: Buffer): ReapQuestion | undefined {
-    try {
-      const question = decodeReapQuestion(body);
-      const { round, partition } = question;
-      const isKnown = ROUNDS.includes(round) && partition < this.#routes.partitionCount;
-      return isKnown ? question : undefined;
-    } catch (error) {
-      if (error instanceof MalformedFields) return undefined;
-      throw error;
     }
   }
 }

@@ -11,6 +11,7 @@
  * ```
  */
 
+import { inPartsOfBytes } from '../in-parts.js';
 import { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import { FieldReader, FieldWriter } from '../wire/byte-fields.js';
@@ -61,19 +62,5 @@ export function decodeReapQuestion(body: Buffer): ReapQuestion {
 
 /** The candidates cut into lists that fit one question each. */
 export function cutToQuestions<C extends Candidate>(candidates: readonly C[]): C[][] {
-  const lists: C[][] = [];
-  let list: C[] = [];
-  let bytes = 0;
-  for (const candidate of candidates) {
-    const { length } = candidate.address.key;
-    if (list.length >= REAP_KEYS_MAX || (list.length > 0 && bytes + length > REAP_KEY_BYTES_MAX)) {
-      lists.push(list);
-      list = [];
-      bytes = 0;
-    }
-    list.push(candidate);
-    bytes += length;
-  }
-  if (list.length > 0) lists.push(list);
-  return lists;
+  return [...inPartsOfBytes(candidates, ({ address }) => address.key.length, REAP_KEY_BYTES_MAX, REAP_KEYS_MAX)];
 }

@@ -3,6 +3,7 @@
  * meanwhile.
  */
 
+import { pagesOf } from '../background/store-pages.js';
 import { RECORD_NOTE_BYTES, recordFault } from '../memory/record.js';
 import type { Store, StoreRow, StoreWrite } from '../ports/store.js';
 import type { Partition } from '../ring/slots.js';
@@ -13,21 +14,14 @@ import { ASIDE_ROWS } from './limits.js';
 
 /** Returns how many rows were moved. After a crash the rest can be moved. Rejects with `StoreError`. */
 export async function setAside(store: Store, partition: Partition): Promise<number> {
-  const { from, to } = partitionRange(STORAGE_KIND.data, partition);
-  const scan = store.scan(from, to);
   let moved = 0;
-  try {
-    for (;;) {
-      const rows = await scan.next(ASIDE_ROWS);
-      const writes: StoreWrite[] = await Promise.all(rows.map((row) => asideOf(store, row)));
-      for (const { key } of rows) writes.push({ key, value: undefined });
-      if (rows.length > 0) await writeRows(store, writes, false);
-      moved += rows.length;
-      if (rows.length < ASIDE_ROWS) return moved;
-    }
-  } finally {
-    await scan.close();
+  for await (const rows of pagesOf(store, partitionRange(STORAGE_KIND.data, partition), ASIDE_ROWS)) {
+    const writes: StoreWrite[] = await Promise.all(rows.map((row) => asideOf(store, row)));
+    for (const { key } of rows) writes.push({ key, value: undefined });
+    if (rows.length > 0) await writeRows(store, writes, false);
+    moved += rows.length;
   }
+  return moved;
 }
 
 /** The partitions that have rows of this kind. Rejects with `StoreError`. */

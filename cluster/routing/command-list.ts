@@ -9,9 +9,13 @@
 
 import type { CommandRequest } from '../collections/key-command.js';
 import { requestBytes } from '../collections/key-command.js';
+import type { Change } from '../updates/change.js';
 import { type Operate, operate } from '../updates/operation.js';
 import { COMMAND_LIST } from '../updates/operations.js';
 import { FieldReader, FieldWriter } from '../wire/byte-fields.js';
+import { BYTES, restOf } from '../wire/codecs.js';
+
+const PARTS = restOf(BYTES);
 
 export function commandChange(requests: readonly CommandRequest[]): Operate {
   const all = requests.map(requestBytes);
@@ -21,12 +25,12 @@ export function commandChange(requests: readonly CommandRequest[]): Operate {
 }
 
 /** The requests of a change that `commandChange` has made. Undefined: it is another. */
-export function commandsOf({ kind, code, args }: Partial<Operate> | { kind: string; code?: never; args?: never }) {
-  return kind === 'operate' && code === COMMAND_LIST && args !== undefined ? parts(new FieldReader(args)) : undefined;
+export function commandsOf(change: Change): readonly Buffer[] | undefined {
+  return isCommand(change) ? PARTS.read(new FieldReader(change.args)) : undefined;
 }
 
 /** Whether the answer of a change is that of commands. */
-export function isCommand(change: { readonly kind: string; readonly code?: number }): boolean {
+export function isCommand(change: Change): change is Operate {
   return change.kind === 'operate' && change.code === COMMAND_LIST;
 }
 
@@ -38,13 +42,7 @@ export function encodeAnswers(counter: number, answers: readonly Buffer[], memor
   return writer.finish();
 }
 
-export function decodeAnswers(bytes: Buffer): { readonly counter: number; readonly answers: Buffer[] } {
+export function decodeAnswers(bytes: Buffer): { readonly counter: number; readonly answers: readonly Buffer[] } {
   const reader = new FieldReader(bytes);
-  return { counter: reader.u64(), answers: parts(reader) };
-}
-
-function parts(reader: FieldReader): Buffer[] {
-  const all: Buffer[] = [];
-  while (!reader.isAtEnd()) all.push(reader.bytes());
-  return all;
+  return { counter: reader.u64(), answers: PARTS.read(reader) };
 }

@@ -8,16 +8,16 @@ import { hasReason, KEY_BUSY } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { noQuorum } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
-import type { NodeId } from '../ring/ring.js';
 import type { Operate } from '../updates/operation.js';
+import { readable } from '../wire/byte-fields.js';
 import type { Peer } from '../wire/peer.js';
 import { commandChange, decodeAnswers } from './command-list.js';
 import type { ForwardedReply } from './forwarded.js';
-import { bareReply } from './forwarded.js';
+import { bareReply, decodeReply } from './forwarded.js';
 import type { Carrier } from './leader-request.js';
 import { LeaderRequest } from './leader-request.js';
 import { COMMANDS_A_REQUEST_MAX } from './limits.js';
-import { areElsewhere, awaitReply, comeLater, fetchAnswers } from './long-answers.js';
+import { areElsewhere, comeLater, fetchAnswers } from './long-answers.js';
 
 const ANSWER_LOST: Failure = { code: 'OutcomeUnknown', reason: 'the coordinator went away with its answer' };
 const NO_ANSWERS: readonly Buffer[] = [];
@@ -79,30 +79,28 @@ export class CommandsRequest extends LeaderRequest {
       this.#answers = answers;
       this.answered(bareReply(failure), true);
     });
-    this.carrier.node.executor.submit(job, this.address);
+    this.node.executor.submit(job, this.address);
   }
 
   protected ended({ failure, previous: encoded }: Pick<ForwardedReply, 'failure' | 'previous'>): void {
     if (hasReason(failure, KEY_BUSY) && this.#resends(this.#commands)) return;
     if (encoded === undefined) this.#answer(failure, this.#answers);
-    else if (areElsewhere(encoded)) void this.#fetch(encoded);
+    else if (this.repliedBy !== undefined && areElsewhere(encoded)) void this.#fetch(encoded, this.repliedBy);
     else {
       const { counter, answers } = decodeAnswers(encoded);
       // This node's later writes must be newer than those of the commands.
-      this.carrier.node.quorum.hybridClock.observe(counter);
+      this.node.quorum.hybridClock.observe(counter);
       this.#answer(failure, answers);
     }
   }
 
   /** Gets answers that are long or slow. `where` is valid until the first wait. */
-  async #fetch(where: Buffer): Promise<void> {
-    const { longAnswers, quorum } = this.carrier.node;
-    const { targets } = quorum.routes.placement(this.address.partition, 1);
-    const peerOf = (id: NodeId): Peer | undefined => targets.find((target) => target.id === id)?.peer;
-    if (comeLater(where))
-      return this.ended((await awaitReply(where, peerOf, quorum.world.timers)) ?? bareReply(ANSWER_LOST));
-    const previous = await fetchAnswers(where, longAnswers, peerOf);
-    this.ended({ failure: previous === undefined ? ANSWER_LOST : undefined, previous });
+  async #fetch(where: Buffer, leader: Peer): Promise<void> {
+    const isWholeReply = comeLater(where);
+    const bytes = await fetchAnswers(where, leader, this.node.quorum.world.timers);
+    const reply =
+      bytes && (isWholeReply ? readable(() => decodeReply(bytes)) : { failure: undefined, previous: bytes });
+    this.ended(reply ?? bareReply(ANSWER_LOST));
   }
 
   /** Reads do not share the fate of a failed write. They are sent again. */
@@ -114,7 +112,7 @@ export class CommandsRequest extends LeaderRequest {
     const reads = this.#commands.filter(({ onlyReads }) => onlyReads);
     for (const command of this.#commands) if (!command.onlyReads) command.answered(failure, undefined);
     if (reads.length > 0 && this.#resends(reads)) return;
-    this.#tell(reads, noQuorum(this.carrier.node.quorum, this.address, true), NO_ANSWERS);
+    this.#tell(reads, noQuorum(this.node.quorum, this.address, true), NO_ANSWERS);
   }
 
   #tell(commands: readonly ClientCommand[], failure: Failure | undefined, answers: readonly Buffer[]): void {

@@ -5,216 +5,148 @@
  * An operation that runs again may have taken effect before. What only reads does no harm. A put writes the same value once
  * more, beside or over itself.
  *
- * A write has one coordinator at a time. The next is asked only when the one before has failed and can't begin any more, so
- * that no run is left that could come after the answer, and stand above what the client writes then. Gets may have two.
- * Changes are asked of the lead of their key alone (`leader-request.ts`).
- *
- * ```
- *   a write    sent            link lost      run elsewhere
- *                |-- may be begun --·------------|
- * ```
+ * A get may have two coordinators at once.
  */
 
+import type { CallFault } from '../background/peer-calls.js';
 import type { Failure } from '../failure.js';
 import { firstReachable, type Target } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
-import type { Hedgeable } from '../quorum/hedge.js';
-import { coordinatorOf, noQuorum, placementOf } from '../quorum/key-placement.js';
-import { isNothingDone, mayHaveWritten, moreTelling } from '../quorum/outcome.js';
-import { highestCounter } from '../version/encoded.js';
-import { MalformedFields } from '../wire/byte-fields.js';
-import { encodeStamp, mayBeginForMs } from '../wire/forward-stamp.js';
-import type { Peer, ReplyHandler } from '../wire/peer.js';
-import { beginWithinMs, fasterPrimary, mayCoordinate } from './choice.js';
+import { type Hedgeable, LATE_MIN_US } from '../quorum/hedge.js';
+import { coordinatorOf, placementOf } from '../quorum/key-placement.js';
+import { nextPrimary } from '../quorum/replica-choice.js';
+import type { Address } from '../ring/address.js';
+import { encodeStamp } from '../wire/forward-stamp.js';
+import type { Peer } from '../wire/peer.js';
 import type { RoutingDependencies } from './dependencies.js';
-import { bareReply, decodeReply, encodeRequest, type ForwardedReply, type GetOrPut } from './forwarded.js';
-import { ROUNDS_MAX, RUNS_MAX } from './limits.js';
+import { encodeRequest, type ForwardedReply, type GetOrPut } from './forwarded.js';
+import { PUT_DEADLINE_MS_MIN, ROUNDS_MAX } from './limits.js';
+import { RoutedRequest } from './routed-request.js';
 import { sendAhead } from './send-ahead.js';
 import { coordinate } from './serve.js';
 
-export class ForwardOperation implements ReplyHandler, Hedgeable {
-  readonly #routing: RoutingDependencies;
-  readonly #node: QuorumDependencies;
+export class ForwardOperation extends RoutedRequest implements Hedgeable {
+  protected readonly onlyReads: boolean;
   readonly #done: (reply: ForwardedReply) => void;
   readonly #tried: Target[] = [];
   readonly #request: GetOrPut;
-  readonly #valueBytes: number;
-  #sentUs = 0;
-  /** How long after it was last sent the operation may begin, in ms. */
-  #withinMs = 0;
   /** Coordinators that have not answered yet. There are two if the first was late with a get. */
-  #underWay = 0;
-  #ended = false;
-  /** Coordinators that may have run the operation. */
-  #runs = 0;
+  #inFlight = 0;
+  #isEnded = false;
   /** How often all coordinators were asked. */
   #rounds = 1;
-  #failure: Failure | undefined;
-  constructor(routing: RoutingDependencies, request: GetOrPut, done: (reply: ForwardedReply) => void) {
-    this.#routing = routing;
-    this.#node = routing.quorum;
+
+  constructor(node: RoutingDependencies, request: GetOrPut, done: (reply: ForwardedReply) => void) {
+    super(node, request.address);
+    this.onlyReads = request.kind === 'get';
     this.#request = request;
-    this.#valueBytes = request.kind === 'get' ? 0 : request.written.value.length;
     this.#done = done;
-    if (request.kind !== 'get') this.#node.writes.begin(this.#valueBytes);
+    if (request.kind === 'put') this.countInFlight(request.written.value.length);
   }
 
-  /** Sends the operation to its coordinator, which may be this node. Fails at once if there is none. */
   start(): void {
-    const isFirst = this.#tried.length === 0;
-    const faster = isFirst
-      ? fasterPrimary(this.#node, placementOf(this.#node, this.#request.address), this.#request)
-      : undefined;
-    if (faster !== undefined && this.#request.kind === 'put') this.#node.counters.hedged_puts++;
+    const { quorum } = this.node;
+    const faster = this.#tried.length === 0 ? fasterPrimary(quorum, this.address) : undefined;
+    if (faster !== undefined && !this.onlyReads) quorum.counters.hedged_puts++;
     const target = faster ?? this.#next();
-    if (target === undefined) {
-      this.#fail(this.#failure ?? noQuorum(this.#node, this.#request.address, this.#request.kind === 'get'));
-      return;
-    }
-    this.#tried.push(target);
-    if (target.peer === undefined) {
-      coordinate(this.#routing, this.#request, (reply) => this.#answered(reply, true));
-      return;
-    }
-    this.#forward(target.peer);
-  }
-
-  /**
-   * The next node to ask. If several nodes were frozen, all may have declined because the operation came late. They are
-   * asked again.
-   */
-  #next(): Target | undefined {
-    const target = coordinatorOf(this.#node, this.#request.address, this.#tried);
-    if (target !== undefined || this.#failure !== undefined || this.#rounds >= ROUNDS_MAX) return target;
-    this.#rounds++;
-    this.#tried.length = 0;
-    return coordinatorOf(this.#node, this.#request.address, this.#tried);
-  }
-
-  /** If the coordinator is late with a get, another primary runs it too, and the first answer counts. */
-  late(peer: Peer): void {
-    if (this.#ended || this.#underWay !== 1) return;
-    // The first one has declined or failed meanwhile, and another was asked, with its own time.
-    if (this.#tried.at(-1)?.peer !== peer) return;
-    const { targets, n } = placementOf(this.#node, this.#request.address);
-    const target = firstReachable(targets, n, this.#tried);
-    if (target?.peer === undefined) return;
-    this.#tried.push(target);
-    this.#runs++;
-    this.#node.counters.hedged_reads++;
-    this.#forward(target.peer);
-  }
-
-  #forward(peer: Peer): void {
-    const { counters, hedges, routes, world } = this.#node;
-    const { forwarding } = this.#routing;
-    const request = this.#request;
-    counters.forwarded++;
-    sendAhead(this.#node, request.address, peer);
-    const nowUs = world.clock.monotonicUs();
-    this.#sentUs = nowUs;
-    this.#withinMs = Math.min(beginWithinMs(this.#node, request, peer, nowUs), forwarding.withinMs);
-    const stamp = encodeStamp({ process: forwarding.process, sentUs: nowUs, withinMs: this.#withinMs });
-    this.#underWay++;
-    peer.forward(this, encodeRequest(request, routes.partitionCount, stamp));
-    if (request.kind === 'get' && this.#underWay === 1 && mayCoordinate(this.#node, request)) {
-      // The coordinator waits for a replica itself, so its time is longer.
-      hedges.add(this, peer, nowUs, hedges.patienceUs(peer, nowUs));
-    }
+    if (target === undefined) this.fail();
+    else this.#runAt(target);
   }
 
   /** As `start`, if this node's own store has failed the operation before anything was written. */
   startElsewhere(storeFailure: Failure): void {
-    const { targets, ownPlace } = placementOf(this.#node, this.#request.address);
+    const { targets, ownPlace } = placementOf(this.node.quorum, this.address);
     const own = targets[ownPlace];
     if (own !== undefined) this.#tried.push(own);
-    this.#failure = storeFailure;
-    this.#node.counters.run_again++;
+    this.failure = storeFailure;
+    this.node.quorum.counters.run_again++;
     this.start();
+  }
+
+  /** If the coordinator is late with a get, another primary runs it too, and the first answer counts. */
+  late(peer: Peer): void {
+    if (this.#isEnded || this.#inFlight !== 1) return;
+    // The first one has declined or failed meanwhile, and another was asked, with its own time.
+    if (this.#tried.at(-1)?.peer !== peer) return;
+    const { targets, n } = placementOf(this.node.quorum, this.address);
+    const target = firstReachable(targets, n, this.#tried);
+    if (target?.peer === undefined) return;
+    this.runs++;
+    this.node.quorum.counters.hedged_reads++;
+    this.#runAt(target);
   }
 
   forwardReplied(peer: Peer, body: Buffer): void {
-    this.#underWay--;
-    if (this.#ended) return;
-    let reply: ForwardedReply;
-    try {
-      reply = decodeReply(Buffer.from(body));
-    } catch (error) {
-      if (!(error instanceof MalformedFields)) throw error;
-      this.#node.world.log.error({ peer: peer.id, reason: error.message }, 'a forwarded request was answered badly');
-      this.#fail({ code: 'OutcomeUnknown', reason: `the coordinator's answer was malformed: ${error.message}` });
-      return;
-    }
-    // Operations that are asked for from now on get higher counters than this one.
-    if (reply.object !== undefined) this.#node.hybridClock.observe(highestCounter(reply.object));
-    this.#answered(reply, false);
+    this.#inFlight--;
+    if (!this.#isEnded) this.answered(this.readReply(peer, Buffer.from(body)), false);
   }
 
-  failed(peer: Peer, reason: 'unreachable' | 'timeout' | 'refused'): void {
-    this.#underWay--;
-    if (this.#ended) return;
-    if (reason !== 'refused' && this.#request.kind === 'put') {
-      this.#failure = { code: 'OutcomeUnknown', reason: `the coordinator became unreachable (${reason})` };
-    }
-    // The other coordinator that was asked has not answered yet.
-    if (this.#underWay > 0) return;
-    if (reason === 'refused') {
-      this.start();
-      return;
-    }
-    const { clock, timers } = this.#node.world;
-    const leftMs = mayBeginForMs(clock, peer, this.#sentUs, this.#withinMs);
-    // Until then the other node may still begin it. If it ran here first, the old value could be written over newer
-    // ones.
-    if (this.#request.kind === 'get' || leftMs <= 0) this.#startAgain();
-    else timers.after(Math.ceil(leftMs) + 1, () => this.#startAgain());
+  override failed(peer: Peer, reason: CallFault): void {
+    if (--this.#inFlight === 0 && !this.#isEnded) super.failed(peer, reason);
   }
 
-  putReplied(): void {
-    throw new Error('a forwarded request was answered as a put');
-  }
-
-  getReplied(): void {
-    throw new Error('a forwarded request was answered as a get');
-  }
-
-  #answered(reply: ForwardedReply, here: boolean): void {
-    const { failure } = reply;
-    // If another node reaches too few replicas, this one or the next may reach more.
-    const goesOn = failure?.code === 'StoreFailed' || (failure !== undefined && !here && isNothingDone(failure));
-    if (!goesOn) {
-      if (failure !== undefined && this.#isInDoubt) this.#fail(failure);
-      else this.#end(reply);
-      return;
-    }
-    if (this.#underWay > 0) return;
-    this.#failure = this.#failure === undefined ? failure : moreTelling(this.#failure, failure);
-    this.#startAgain();
-  }
-
-  #startAgain(): void {
-    this.#runs++;
-    if (this.#runs >= RUNS_MAX) {
-      this.#fail(this.#failure ?? noQuorum(this.#node, this.#request.address, this.#request.kind === 'get'));
-      return;
-    }
-    this.#node.counters.run_again++;
+  protected declined(): void {
     this.start();
   }
 
-  /** Whether an earlier run may have taken effect. Then a last run without effect does not mean that nothing was done. */
-  get #isInDoubt(): boolean {
-    return this.#request.kind === 'put' && this.#failure !== undefined && mayHaveWritten(this.#failure);
+  protected override retry(failure?: Failure): void {
+    if (this.#inFlight === 0) super.retry(failure);
   }
 
-  #fail(last: Failure): void {
-    const failure = this.#isInDoubt ? this.#failure : last;
-    this.#end(bareReply(failure));
-  }
-
-  #end(reply: ForwardedReply): void {
-    this.#ended = true;
-    if (this.#request.kind !== 'get') this.#node.writes.end(this.#valueBytes);
+  protected ended(reply: ForwardedReply): void {
+    this.#isEnded = true;
     this.#done(reply);
   }
+
+  /** The next coordinator. After a stall all may have declined the request as late, so they are tried again. */
+  #next(): Target | undefined {
+    const target = coordinatorOf(this.node.quorum, this.address, this.#tried);
+    if (target !== undefined || this.failure !== undefined || this.#rounds >= ROUNDS_MAX) return target;
+    this.#rounds++;
+    this.#tried.length = 0;
+    return coordinatorOf(this.node.quorum, this.address, this.#tried);
+  }
+
+  #runAt(target: Target): void {
+    this.#tried.push(target);
+    if (target.peer === undefined) coordinate(this.node, this.#request, (reply) => this.answered(reply, true));
+    else this.#send(target.peer);
+  }
+
+  #send(peer: Peer): void {
+    const { forwarding, quorum } = this.node;
+    const { counters, hedges, routes, world } = quorum;
+    const mayHedge = anyPrimaryMayCoordinate(quorum, this.address);
+    counters.forwarded++;
+    sendAhead(quorum, this.address, peer);
+    const nowUs = world.clock.monotonicUs();
+    this.sentUs = nowUs;
+    if (mayHedge && !this.onlyReads) {
+      // With a short deadline, another primary can soon take the put if this one dies.
+      const patienceMs = Math.ceil(hedges.patienceUs(peer, nowUs) / 1000);
+      this.withinMs = Math.min(Math.max(patienceMs, PUT_DEADLINE_MS_MIN), forwarding.withinMs);
+    }
+    const stamp = encodeStamp({ process: forwarding.process, sentUs: nowUs, withinMs: this.withinMs });
+    this.#inFlight++;
+    peer.forward(this, encodeRequest(this.#request, routes.partitionCount, stamp));
+    // The coordinator waits for a replica itself, so its time is longer.
+    if (mayHedge && this.onlyReads && this.#inFlight === 1)
+      hedges.add(this, peer, nowUs, hedges.patienceUs(peer, nowUs));
+  }
+}
+
+/** Whether read and write quorums overlap. Otherwise only the first primary is sure to have the client's earlier writes. */
+function anyPrimaryMayCoordinate({ keyspaces }: QuorumDependencies, address: Address): boolean {
+  const { r, w, n } = keyspaces.ofRow(address);
+  return r + w > n;
+}
+
+/** The primary that will probably answer first, if the first one of the list is late. */
+function fasterPrimary(node: QuorumDependencies, address: Address): Target | undefined {
+  if (!anyPrimaryMayCoordinate(node, address)) return undefined;
+  const placement = placementOf(node, address);
+  const nowUs = node.world.clock.monotonicUs();
+  const first = firstReachable(placement.targets, placement.n);
+  if (first?.peer === undefined || first.peer.expectedUs(nowUs) < LATE_MIN_US) return undefined;
+  return placement.targets[nextPrimary(placement, 0, nowUs)];
 }

@@ -17,15 +17,16 @@
  */
 
 import type { Failure } from '../failure.js';
-import { Address } from '../ring/address.js';
-import { partitionOf, SLOT_COUNT, type Slot, slotsOf } from '../ring/slots.js';
+import type { Address } from '../ring/address.js';
 import { type Change, kindOf, kindWithCode } from '../updates/change.js';
 import { readContext, writeContext } from '../updates/context-field.js';
-import { flagsOf, kindIn, type ObjectBytes, objectFault, valueFault } from '../version/codec.js';
+import { flagsOf, kindIn, type ObjectBytes, valueFault } from '../version/codec.js';
 import { objectAlone, type Written } from '../version/encoded.js';
 import type { VersionVector } from '../version/object.js';
 import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+import { type Codec, decode, encode, FLAG, oneOf, U16, UTF8 } from '../wire/codecs.js';
 import { keyFault } from '../wire/limits.js';
+import { checked, readAddress, writeAddress } from '../wire/row-fields.js';
 
 /** An operation on one key. */
 export type ForwardedRequest = GetOrPut | Modification;
@@ -78,16 +79,16 @@ const APPLIED_AND_WRITTEN = 2;
 const SEEN = 0x20;
 
 // Append-only.
-const FAILURE_CODES = [
-  'WriteQuorumNotMet',
-  'ReadQuorumNotMet',
-  'StoreFailed',
-  'OutcomeUnknown',
-  'Overloaded',
-  'Refused',
-  'NotApplicable',
-  'Unavailable',
-] as const satisfies readonly Failure['code'][];
+export const FAILURE: Codec<Failure> = oneOf('code', {
+  WriteQuorumNotMet: [1, { answered: U16, needed: U16, attempted: FLAG }],
+  ReadQuorumNotMet: [2, { answered: U16, needed: U16 }],
+  StoreFailed: [3, { reason: UTF8 }],
+  OutcomeUnknown: [4, { reason: UTF8 }],
+  Overloaded: [5, { reason: UTF8 }],
+  Refused: [6, { reason: UTF8 }],
+  NotApplicable: [7, { reason: UTF8 }],
+  Unavailable: [8, { reason: UTF8 }],
+});
 
 /** `before`: bytes that come first. */
 export function encodeRequest(request: ForwardedRequest, partitionCount: number, before: Buffer = NO_BYTES): Buffer {
@@ -106,8 +107,7 @@ export function appendRequest(writer: FieldWriter, request: Modification, partit
 }
 
 function writeRequest(writer: FieldWriter, request: ForwardedRequest, partitionCount: number): void {
-  const { partition, db, key } = request.address;
-  writer.u8(kindByte(request)).u8(db).u16(slotsOf(partition, partitionCount).first).text(key);
+  writeAddress(writer.u8(kindByte(request)), request.address, partitionCount);
   if (request.kind === 'get') return;
   if (request.kind === 'put') {
     const { context, written } = request;
@@ -157,11 +157,7 @@ export function decodeRequests(body: Buffer, count: number, partitionCount: numb
 }
 
 function readRequest(reader: FieldReader, partitionCount: number): ForwardedRequest {
-  const kind = reader.u8();
-  const db = reader.u8();
-  const slot = reader.u16() as Slot;
-  if (slot >= SLOT_COUNT) throw new MalformedFields(`slot ${slot} does not exist`);
-  const request = readOperation(reader, kind, new Address(partitionOf(slot, partitionCount), db, reader.text()));
+  const request = readOperation(reader, reader.u8(), readAddress(reader, partitionCount));
   reader.end();
   return request;
 }
@@ -191,65 +187,23 @@ function decodeWritten(reader: FieldReader): Written {
 
 /** `memory`: as for `FieldWriter`. */
 export function encodeReply(reply: ForwardedReply, memory?: Buffer): Buffer {
-  const writer = new FieldWriter(memory);
   const { failure, object } = reply;
-  if (failure !== undefined) {
-    writer.u8(1 + FAILURE_CODES.indexOf(failure.code));
-    encodeFailure(writer, failure);
-    return writer.finish();
-  }
-  writer
+  if (failure !== undefined) return encode(FAILURE, failure);
+  const writer = new FieldWriter(memory)
     .u8(0)
     .u8(reply.applied ? (reply.isWritten === true ? APPLIED_AND_WRITTEN : 1) : 0)
     .optionalBytes(reply.previous);
   return writer.optionalBytes(object && objectAlone(object)).finish();
 }
 
-function encodeFailure(writer: FieldWriter, failure: Failure): void {
-  switch (failure.code) {
-    case 'WriteQuorumNotMet':
-      writer
-        .u16(failure.answered)
-        .u16(failure.needed)
-        .u8(failure.attempted ? 1 : 0);
-      break;
-    case 'ReadQuorumNotMet':
-      writer.u16(failure.answered).u16(failure.needed);
-      break;
-    default:
-      writer.bytes(Buffer.from(failure.reason));
-  }
-}
-
 /** Reads a reply, which has slices of `body`. Throws `MalformedFields`. */
 export function decodeReply(body: Buffer): ForwardedReply {
-  const reader = new FieldReader(body);
-  const code = reader.u8();
-  if (code !== 0) {
-    const failure = decodeFailure(reader, code - 1);
-    reader.end();
-    return bareReply(failure);
-  }
+  if (body[0] !== 0) return bareReply(decode(FAILURE, body));
+  const reader = new FieldReader(body, 1);
   const effect = reader.u8();
   const previous = reader.optionalBytes();
-  const object = reader.optionalBytes();
+  const object = checked(reader.optionalBytes());
   reader.end();
-  const fault = object && objectFault(object);
-  if (fault !== undefined) throw new MalformedFields(`an object is malformed: ${fault}`);
   const reply = { failure: undefined, applied: effect !== 0, previous, object };
   return effect === APPLIED_AND_WRITTEN ? { ...reply, isWritten: true } : reply;
-}
-
-function decodeFailure(reader: FieldReader, index: number): Failure {
-  const code = FAILURE_CODES[index];
-  switch (code) {
-    case undefined:
-      throw new MalformedFields(`failure ${index} is not known`);
-    case 'WriteQuorumNotMet':
-      return { code, answered: reader.u16(), needed: reader.u16(), attempted: reader.u8() === 1 };
-    case 'ReadQuorumNotMet':
-      return { code, answered: reader.u16(), needed: reader.u16() };
-    default:
-      return { code, reason: reader.bytes().toString() };
-  }
 }

@@ -8,8 +8,7 @@
  *      └─ link lost, or timeout: the leader may have run it ──> the next leader, marked `again`; three runs at most
  * ```
  *
- * The next leader is only asked once the previous one can no longer start the job. A repeated update finds out whether it has taken
- * effect: see `applyAgain`.
+ * A repeated update finds out whether it has taken effect: see `applyAgain`.
  */
 
 import { OBJECT_ANSWERED_MAX } from '../executor/limits.js';
@@ -18,21 +17,20 @@ import type { Failure } from '../failure.js';
 import { BUFFER } from '../memory/waiters.js';
 import { isReachable } from '../placement/target.js';
 import { refusesTime } from '../quorum/impossible-time.js';
-import { isLeader, isPrimary, leaderOf, noQuorum, unreachableQuorum } from '../quorum/key-placement.js';
-import { isNothingDone, lacksRoom, mayHaveWritten, moreTelling } from '../quorum/outcome.js';
+import { isLeader, isPrimary, leaderOf, unreachableQuorum } from '../quorum/key-placement.js';
+import { lacksRoom } from '../quorum/outcome.js';
 import { DISK_FULL } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
 import type { Change } from '../updates/change.js';
 import { highestCounter } from '../version/encoded.js';
-import { MalformedFields } from '../wire/byte-fields.js';
-import { mayBeginForMs } from '../wire/forward-stamp.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
-import type { Peer, ReplyHandler } from '../wire/peer.js';
+import type { Peer } from '../wire/peer.js';
 import { isCommand } from './command-list.js';
 import type { RoutingDependencies } from './dependencies.js';
 import type { ForwardedReply, Modification } from './forwarded.js';
-import { bareReply, changeBytes, decodeReply } from './forwarded.js';
-import { HOPELESS_MS, LEADER_CHECK_MS, LEADER_WAIT_MS_MAX, RESEND_MS, RESEND_MS_MAX, RUNS_MAX } from './limits.js';
+import { bareReply, changeBytes } from './forwarded.js';
+import { HOPELESS_MS, LEADER_CHECK_MS, LEADER_WAIT_MS_MAX, RESEND_MS, RESEND_MS_MAX } from './limits.js';
+import { RoutedRequest } from './routed-request.js';
 import { sendAhead } from './send-ahead.js';
 import { runAtLeader } from './serve.js';
 
@@ -43,40 +41,26 @@ export interface Carrier {
   carry(request: LeaderRequest, leader: Peer, via: Peer | undefined): void;
 }
 
-export abstract class LeaderRequest implements Modification, ReplyHandler {
+export abstract class LeaderRequest extends RoutedRequest implements Modification {
   readonly kind = 'modify';
-  readonly address: Address;
   abstract readonly change: Change;
   /** 0 until it is first sent. */
   asked = 0;
-  again = false;
-  /** When it was last sent (monotonic). */
-  sentUs = 0;
   protected readonly carrier: Carrier;
-  /** The bytes with which it counts among the writes in flight; -1 while it has not left this node. */
-  #countedBytes = -1;
+  protected repliedBy: Peer | undefined;
   /** Since when it has looked for a leader that takes it (monotonic). */
   #searchingSinceUs: number | undefined;
-  /** How many leaders may have run it. */
-  #runs = 0;
   /** Until when new requests are sent in its place (monotonic). */
   #resentUntilUs: number | undefined;
-  #failure: Failure | undefined;
 
   constructor(carrier: Carrier, address: Address) {
+    super(carrier.node, address);
     this.carrier = carrier;
-    this.address = address;
   }
-
-  /** Whether it changes nothing, and so can simply run again. */
-  protected abstract readonly onlyReads: boolean;
-
-  /** Is called once. */
-  protected abstract ended(reply: ForwardedReply): void;
 
   start(): void {
     const { address } = this;
-    const { quorum } = this.carrier.node;
+    const { quorum } = this.node;
     const leader = leaderOf(quorum, address);
     const isHere = leader !== undefined && leader.peer === undefined;
     if (this.asked === 0 && !isHere && quorum.replica.peek(address) === undefined && isPrimary(quorum, address)) {
@@ -89,7 +73,7 @@ export abstract class LeaderRequest implements Modification, ReplyHandler {
       this.runHere();
       return;
     }
-    this.#count();
+    this.countInFlight(changeBytes(this.change));
     const via = leader && quorum.leads.via(leader.id);
     if (leader?.peer === undefined || !(isReachable(leader) || via !== undefined)) {
       this.#later(leader === undefined || unreachableQuorum(quorum, address) ? HOPELESS_MS : LEADER_WAIT_MS_MAX);
@@ -101,13 +85,13 @@ export abstract class LeaderRequest implements Modification, ReplyHandler {
   }
 
   #startLoaded(): void {
-    this.asked = this.carrier.node.quorum.hybridClock.next();
+    this.asked = this.node.quorum.hybridClock.next();
     this.start();
   }
 
   /** For a request that has changed nothing: `next` starts a little later. False: that has been tried for long enough. */
   protected resends(next: LeaderRequest): boolean {
-    const { clock, timers } = this.carrier.node.quorum.world;
+    const { clock, timers } = this.node.quorum.world;
     const nowUs = clock.monotonicUs();
     next.#resentUntilUs = this.#resentUntilUs ?? nowUs + RESEND_MS_MAX * 1000;
     if (nowUs > next.#resentUntilUs) return false;
@@ -116,110 +100,41 @@ export abstract class LeaderRequest implements Modification, ReplyHandler {
   }
 
   protected runHere(): void {
-    runAtLeader(this.carrier.node, this, (reply) => this.answered(reply, true));
+    runAtLeader(this.node, this, (reply) => this.answered(reply, true));
   }
 
   forwardReplied(peer: Peer, body: Buffer): void {
-    const { quorum } = this.carrier.node;
+    const { quorum } = this.node;
     // The answers of commands are only used during this call, so long ones need no copy.
     const isKept = body.length <= OBJECT_ANSWERED_MAX || !isCommand(this.change);
-    let reply: ForwardedReply;
-    try {
-      reply = decodeReply(isKept ? Buffer.from(body) : body);
-    } catch (error) {
-      if (!(error instanceof MalformedFields)) throw error;
-      quorum.world.log.error({ peer: peer.id, reason: error.message }, 'a forwarded request was answered badly');
-      this.#fail({ code: 'OutcomeUnknown', reason: `the coordinator's answer was malformed: ${error.message}` });
-      return;
-    }
+    const reply = this.readReply(peer, isKept ? Buffer.from(body) : body);
+    this.repliedBy = peer;
     const { object } = reply;
-    if (object !== undefined) {
-      const counter = highestCounter(object);
-      quorum.hybridClock.observe(counter);
-      // W other replicas may have the object before this one, and the client's next plain put must replace it.
-      if (!refusesTime(quorum, counter, 'a forwarded change') && isPrimary(quorum, this.address)) {
-        quorum.replica.merge(this.address, object, BUFFER, IGNORE_RESULT);
-      }
-    }
+    const isUsable = object !== undefined && !refusesTime(quorum, highestCounter(object), 'a forwarded change');
+    // W other replicas may have the object before this one, and the client's next plain put must replace it.
+    if (isUsable && isPrimary(quorum, this.address)) quorum.replica.merge(this.address, object, BUFFER, IGNORE_RESULT);
     this.answered(reply, false);
   }
 
-  failed(peer: Peer, reason: 'unreachable' | 'timeout' | 'refused'): void {
-    if (reason === 'refused') {
-      this.#later(LEADER_WAIT_MS_MAX);
-      return;
-    }
-    if (this.onlyReads) {
-      this.#retry(false);
-      return;
-    }
-    this.#failure = { code: 'OutcomeUnknown', reason: `the coordinator became unreachable (${reason})` };
-    const { forwarding, quorum } = this.carrier.node;
-    // Until then the other node may still start it, and write an old value over newer ones.
-    const leftMs = mayBeginForMs(quorum.world.clock, peer, this.sentUs, forwarding.withinMs);
-    if (leftMs <= 0) this.#retry(true);
-    else quorum.world.timers.after(Math.ceil(leftMs) + 1, () => this.#retry(true));
+  protected declined(): void {
+    this.#later(LEADER_WAIT_MS_MAX);
   }
 
-  putReplied(): void {
-    throw new Error('a forwarded request was answered as a put');
-  }
-
-  getReplied(): void {
-    throw new Error('a forwarded request was answered as a get');
-  }
-
-  protected answered(reply: ForwardedReply, isHere: boolean): void {
-    const failure = reply.failure && lacksRoom(reply.failure) ? DISK_FULL : reply.failure;
-    if (failure === undefined) this.#end(reply);
-    else if (failure === NOT_LEADER && !isLeader(this.carrier.node.quorum, this.address)) this.start();
-    else if (failure === NOT_LEADER || (!isHere && wasLate(failure))) this.#later(LEADER_WAIT_MS_MAX);
-    else if (failure.code === 'StoreFailed' || (!isHere && isNothingDone(failure))) {
-      // A leader whose store fails steps back.
-      this.#failure = this.#failure === undefined ? failure : moreTelling(this.#failure, failure);
-      this.#retry(!isNothingDone(failure));
-    } else this.#fail(failure);
+  protected override answered(reply: ForwardedReply, isHere: boolean): void {
+    const { failure } = reply;
+    if (failure === NOT_LEADER && !isLeader(this.node.quorum, this.address)) this.start();
+    else if (failure === NOT_LEADER || (failure && !isHere && wasLate(failure))) this.declined();
+    else super.answered(failure && lacksRoom(failure) ? bareReply(DISK_FULL) : reply, isHere);
   }
 
   /** Tries again shortly, unless it has done so for `limitMs`. */
   #later(limitMs: number): void {
-    const { clock, timers } = this.carrier.node.quorum.world;
+    const { clock, timers } = this.node.quorum.world;
     const nowUs = clock.monotonicUs();
-    this.#count();
+    this.countInFlight(changeBytes(this.change));
     this.#searchingSinceUs ??= nowUs;
-    if (nowUs - this.#searchingSinceUs >= limitMs * 1000) this.#giveUp();
+    if (nowUs - this.#searchingSinceUs >= limitMs * 1000) this.fail();
     else timers.after(LEADER_CHECK_MS, () => this.start());
-  }
-
-  #retry(mayHaveRun: boolean): void {
-    if (++this.#runs >= RUNS_MAX) {
-      this.#giveUp();
-      return;
-    }
-    this.again ||= mayHaveRun && !this.onlyReads;
-    this.carrier.node.quorum.counters.run_again++;
-    this.start();
-  }
-
-  #giveUp(): void {
-    this.#fail(this.#failure ?? noQuorum(this.carrier.node.quorum, this.address, this.onlyReads));
-  }
-
-  /** If an earlier run may have taken effect, a last run without effect does not prove that nothing was written. */
-  #fail(last: Failure): void {
-    const earlier = this.#failure;
-    this.#end(bareReply(!this.onlyReads && earlier !== undefined && mayHaveWritten(earlier) ? earlier : last));
-  }
-
-  #count(): void {
-    if (this.#countedBytes >= 0) return;
-    this.#countedBytes = changeBytes(this.change);
-    this.carrier.node.quorum.writes.begin(this.#countedBytes);
-  }
-
-  #end(reply: ForwardedReply): void {
-    if (this.#countedBytes >= 0) this.carrier.node.quorum.writes.end(this.#countedBytes);
-    this.ended(reply);
   }
 }
 

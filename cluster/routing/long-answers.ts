@@ -8,13 +8,14 @@
  * ```
  */
 import { ask } from '../background/peer-calls.js';
-import { encodeRestQuestion } from '../collections/summary-message.js';
-import type { Timers } from '../ports/timers.js';
+import { REST_QUERY } from '../collections/summary-message.js';
+import { sleep, type Timers } from '../ports/timers.js';
 import type { NodeId } from '../ring/ring.js';
-import { FieldReader, FieldWriter, readable } from '../wire/byte-fields.js';
+import { FieldReader, FieldWriter } from '../wire/byte-fields.js';
+import { encode } from '../wire/codecs.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';
-import { decodeReply, encodeReply, type ForwardedReply } from './forwarded.js';
+import { encodeReply, type ForwardedReply } from './forwarded.js';
 import { ANSWER_KEPT_MS, ANSWER_PIECE_BYTES, ANSWERS_KEPT_BYTES_MAX, POLL_MS_MIN, RESEND_MS } from './limits.js';
 
 const COUNTER_BYTES = 8;
@@ -29,14 +30,14 @@ export const NO_ROOM_FOR_ANSWERS = 'too many long answers are under way';
 
 export class LongAnswers {
   readonly #timers: Timers;
-  readonly self: NodeId;
+  readonly #self: NodeId;
   readonly #kept = new Map<number, Buffer>();
   #lastId = 0;
   #bytes = 0;
 
   constructor(timers: Timers, self: NodeId) {
     this.#timers = timers;
-    this.self = self;
+    this.#self = self;
   }
 
   /** Tells by `answer` that the reply comes later. To be given that reply once. */
@@ -68,7 +69,7 @@ export class LongAnswers {
 
   #mark(id: number, answers: Buffer, length: number): Buffer {
     const writer = new FieldWriter(MARKED_BYTES).raw(answers.subarray(0, COUNTER_BYTES)).u32(MARK);
-    return writer.hex(this.self, NODE_ID_BYTES).u64(id).u64(length).finish();
+    return writer.hex(this.#self, NODE_ID_BYTES).u64(id).u64(length).finish();
   }
 
   /** Some bytes of a kept answer. None: it is not there any more. */
@@ -95,53 +96,26 @@ export function comeLater(answers: Buffer): boolean {
   return areElsewhere(answers) && answers.readBigUInt64LE(MARKED_BYTES - LENGTH_BYTES) === 0n;
 }
 
-/** Waits for a reply that is still being made. Undefined: its node has gone, or has answered badly. */
-export async function awaitReply(
-  answers: Buffer,
-  peerOf: (id: NodeId) => Peer | undefined,
-  timers: Timers,
-): Promise<ForwardedReply | undefined> {
-  const reader = new FieldReader(answers.subarray(COUNTER_BYTES + 4));
-  const peer = peerOf(reader.hex(NODE_ID_BYTES) as NodeId);
-  const id = reader.u64();
+/** Fetches the answers that `peer` keeps, and polls while they are not ready. Undefined: they, or the peer, are gone. */
+export async function fetchAnswers(mark: Buffer, peer: Peer, timers: Timers): Promise<Buffer | undefined> {
+  const reader = new FieldReader(mark, COUNTER_BYTES + 4 + NODE_ID_BYTES);
+  const [id, length] = [reader.u64(), reader.u64()];
+  const isSlow = length === 0;
   const pieces: Buffer[] = [];
   let from = 0;
   let pauseMs = POLL_MS_MIN;
-  while (peer?.reachable() === true) {
-    const piece = await ask(peer, QUERY_KIND.collection, encodeRestQuestion(id, from));
-    if (piece === 'timeout') continue;
-    if (typeof piece === 'string' || (piece.length === 0 && from === 0)) return undefined;
+  while (!isSlow || peer.reachable()) {
+    const piece = await ask(peer, QUERY_KIND.collection, encode(REST_QUERY, { kind: 'rest', id, from }));
+    if (piece === 'timeout' && isSlow) continue;
+    if (typeof piece === 'string' || (piece.length === 0 && (from === 0 || !isSlow))) return undefined;
     if (from === 0 && piece.equals(NOT_YET)) {
-      await new Promise<void>((resolve) => void timers.after(pauseMs, resolve));
+      await sleep(timers, pauseMs);
       pauseMs = Math.min(RESEND_MS, 2 * pauseMs);
       continue;
     }
     pieces.push(piece);
     from += piece.length;
-    if (piece.length < ANSWER_PIECE_BYTES) return readable(() => decodeReply(Buffer.concat(pieces)));
+    if (isSlow ? piece.length < ANSWER_PIECE_BYTES : from >= length) return Buffer.concat(pieces);
   }
   return undefined;
-}
-
-/** Fetches answers that are elsewhere. Undefined: they are not there any more, or the node has gone. */
-export async function fetchAnswers(
-  answers: Buffer,
-  own: LongAnswers,
-  peerOf: (id: NodeId) => Peer | undefined,
-): Promise<Buffer | undefined> {
-  const reader = new FieldReader(answers.subarray(COUNTER_BYTES + 4));
-  const node = reader.hex(NODE_ID_BYTES) as NodeId;
-  const peer = peerOf(node);
-  const [id, length] = [reader.u64(), reader.u64()];
-  const pieces: Buffer[] = [];
-  for (let from = 0; from < length; ) {
-    const piece =
-      node === own.self
-        ? own.piece(id, from)
-        : peer && (await ask(peer, QUERY_KIND.collection, encodeRestQuestion(id, from)));
-    if (piece === undefined || typeof piece === 'string' || piece.length === 0) return undefined;
-    pieces.push(piece);
-    from += piece.length;
-  }
-  return Buffer.concat(pieces);
 }

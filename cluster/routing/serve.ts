@@ -75,7 +75,7 @@ function updateJob({ address, again, asked, change }: Modification, answer: Answ
 function commandsJob(
   { quorum, longAnswers }: RoutingDependencies,
   address: Address,
-  commands: Buffer[],
+  commands: readonly Buffer[],
   answer: Answer,
 ): Job {
   let reply = answer;

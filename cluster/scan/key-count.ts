@@ -7,12 +7,13 @@
  * ```
  */
 
+import { addTo } from '../add-to.js';
 import { isReachable, type Target } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { Replica } from '../replica/replica.js';
 import type { Partition } from '../ring/slots.js';
 import { readU64, writeU64 } from '../version/words.js';
-import type { Peer, ReplyHandler } from '../wire/peer.js';
+import type { Peer, QueryHandler } from '../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 
 const DB_BYTES = 1;
@@ -66,10 +67,8 @@ class KeyCount {
     for (const partition of partitions) {
       const { targets } = this.#node.routes.placement(partition, leastN);
       const target = targets.find((candidate) => isReachable(candidate) && !this.#failed.includes(candidate));
-      const asked = target && byTarget.get(target);
       if (target === undefined) this.#missing++;
-      else if (asked === undefined) byTarget.set(target, [partition]);
-      else asked.push(partition);
+      else addTo(byTarget, target, partition);
     }
     this.#outstanding++;
     for (const [target, asked] of byTarget) this.#askOne(target, asked);
@@ -82,9 +81,7 @@ class KeyCount {
       return;
     }
     this.#outstanding++;
-    const handler: ReplyHandler = {
-      putReplied: () => undefined,
-      getReplied: () => undefined,
+    const handler: QueryHandler = {
       forwardReplied: (_peer: Peer, body: Buffer) => {
         if (body.length === ANSWER_BYTES) this.#count += readU64(body, 0);
         else this.#missing += partitions.length;

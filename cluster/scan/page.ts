@@ -16,15 +16,11 @@
  */
 
 import { DB_COUNT } from '../ring/address.js';
-import type { Partition } from '../ring/slots.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+import { readable, readFields } from '../wire/byte-fields.js';
+import { decode, encode, FLAG, fieldsOf, listOf, maybe, restOf, TEXT, U8, U16, U64 } from '../wire/codecs.js';
+import { PARTITION } from '../wire/row-fields.js';
 import { PAGE_ROWS_MAX, QUESTION_PLACES_MAX } from './limits.js';
 import type { ScanPlace } from './place.js';
-
-const CAN_NOT_TELL = 0;
-const PAGE = 1;
-const DEAD = 0;
-const LIVE = 1;
 
 export interface ScanQuestion {
   readonly db: number;
@@ -49,46 +45,28 @@ export interface ScanPage {
   readonly upTo: number;
 }
 
+const PLACE = fieldsOf<ScanPlace>({ partition: PARTITION, after: U64 });
+const QUESTION = fieldsOf<ScanQuestion>({ db: U8, rows: U16, places: listOf(PLACE, U16) });
+const ROW = fieldsOf<ScanRow>({ hash: U64, isLive: FLAG, key: TEXT });
+const ANSWER = restOf(maybe(fieldsOf<ScanPage>({ upTo: U64, rows: listOf(ROW) })));
+
 /** The body of the question, without its kind. */
-export function encodeScanQuestion({ db, rows, places }: ScanQuestion): Buffer {
-  const fields = new FieldWriter().u8(db).u16(rows).u16(places.length);
-  for (const { partition, after } of places) fields.u16(partition).u64(after);
-  return fields.finish();
+export function encodeScanQuestion(question: ScanQuestion): Buffer {
+  return encode(QUESTION, question);
 }
 
 /** Undefined: no such question. */
 export function decodeScanQuestion(body: Buffer, partitionCount: number): ScanQuestion | undefined {
-  return reading(body, (fields) => {
-    const db = fields.u8();
-    const rows = fields.u16();
-    const count = fields.u16();
-    if (db >= DB_COUNT || rows < 1 || rows > PAGE_ROWS_MAX || count > QUESTION_PLACES_MAX) return undefined;
-    const places: ScanPlace[] = [];
-    while (places.length < count) {
-      const partition = fields.u16() as Partition;
-      if (partition >= partitionCount) return undefined;
-      places.push({ partition, after: fields.u64() });
-    }
-    return { db, rows, places };
-  });
+  const question = readable(() => decode(QUESTION, body));
+  if (question === undefined) return undefined;
+  const { db, rows, places } = question;
+  if (db >= DB_COUNT || rows < 1 || rows > PAGE_ROWS_MAX || places.length > QUESTION_PLACES_MAX) return undefined;
+  return places.every(({ partition }) => partition < partitionCount) ? question : undefined;
 }
 
 /** `pages`: one for each place of the question; undefined: this node can't tell. */
 export function encodeScanAnswer(pages: readonly (ScanPage | undefined)[]): Buffer {
-  const fields = new FieldWriter();
-  for (const page of pages) {
-    if (page === undefined) {
-      fields.u8(CAN_NOT_TELL);
-      continue;
-    }
-    fields.u8(PAGE).u64(page.upTo).u32(page.rows.length);
-    for (const { hash, isLive, key } of page.rows)
-      fields
-        .u64(hash)
-        .u8(isLive ? LIVE : DEAD)
-        .text(key);
-  }
-  return fields.finish();
+  return encode(ANSWER, pages);
 }
 
 /** A page for each of the places, or undefined for one that the node can't tell; undefined: no such answer. */
@@ -96,37 +74,13 @@ export function decodeScanAnswer(
   answer: Buffer,
   places: readonly ScanPlace[],
 ): readonly (ScanPage | undefined)[] | undefined {
-  return reading(answer, (fields) => {
-    const pages: (ScanPage | undefined)[] = [];
-    for (const { after } of places) {
-      const kind = fields.u8();
-      if (kind === CAN_NOT_TELL) {
-        pages.push(undefined);
-        continue;
-      }
-      const upTo = fields.u64();
-      const rows: ScanRow[] = [];
-      for (let left = fields.u32(); left > 0; left--) {
-        const hash = fields.u64();
-        const row = { hash, isLive: fields.u8() === LIVE, key: fields.text() };
-        if (hash < (rows.at(-1)?.hash ?? after + 1) || hash > upTo) return undefined;
-        rows.push(row);
-      }
-      if (kind !== PAGE || upTo < after) return undefined;
-      pages.push({ rows, upTo });
-    }
-    return pages;
-  });
+  const pages = readFields(answer, ANSWER.read);
+  if (pages?.length !== places.length) return undefined;
+  return pages.every((page, at) => page === undefined || isOrdered(page, places[at])) ? pages : undefined;
 }
 
-function reading<T>(bytes: Buffer, read: (fields: FieldReader) => T): T | undefined {
-  try {
-    const fields = new FieldReader(bytes);
-    const value = read(fields);
-    if (value !== undefined) fields.end();
-    return value;
-  } catch (error) {
-    if (error instanceof MalformedFields) return undefined;
-    throw error;
-  }
+function isOrdered({ rows, upTo }: ScanPage, { after }: ScanPlace): boolean {
+  return (
+    upTo >= after && rows.every(({ hash }, at) => hash >= (at === 0 ? after + 1 : rows[at - 1].hash) && hash <= upTo)
+  );
 }

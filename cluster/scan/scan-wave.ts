@@ -3,6 +3,8 @@
  * for each kind of keyspace, it merges their pages. If too few primaries can be reached, other nodes stand in for them,
  * as for a get. If there are still too few, the result is the failure of a get, not a shorter list.
  */
+
+import { addTo } from '../add-to.js';
 import { ask } from '../background/peer-calls.js';
 import type { Failure } from '../failure.js';
 import { isReachable, type Target } from '../placement/target.js';
@@ -84,9 +86,7 @@ class ScanWave {
       for (const target of voters(poll)) {
         poll.asked.add(target);
         poll.outstanding++;
-        const others = byTarget.get(target);
-        if (others === undefined) byTarget.set(target, [poll]);
-        else others.push(poll);
+        addTo(byTarget, target, poll);
       }
     }
     for (const [target, asked] of byTarget) void this.#askOne(target, asked);

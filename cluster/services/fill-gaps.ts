@@ -7,7 +7,7 @@ import type { Governor } from '../background/governor.js';
 import type { Failure } from '../failure.js';
 import type { LatencyRecorder } from '../ports/latency.js';
 import { isPrimary } from '../quorum/key-placement.js';
-import { SharedOutcome } from '../quorum/outcome.js';
+import { afterAll } from '../quorum/outcome.js';
 import { replicate } from '../quorum/replicate.js';
 import type { RowPut } from '../quorum/row-put.js';
 import { whenKnown } from '../replica/when-known.js';
@@ -47,13 +47,11 @@ export class GapFilling {
 
   /** `counter`: this node has minted it at that time, for nothing else. */
   fill(rows: readonly Gap[], counter: number, done: GapsFilled): void {
-    const outcome = new SharedOutcome();
     let kept = 0;
-    let missing = Math.ceil(rows.length / ROWS_AT_ONCE);
+    const partEnded = afterAll(Math.ceil(rows.length / ROWS_AT_ONCE), (failure) => done(failure, kept));
     const ended: GapsFilled = (failure, keptOfThese) => {
-      outcome.add(failure);
       kept += keptOfThese;
-      if (--missing === 0) done(outcome.failure, kept);
+      partEnded(failure);
     };
     for (let from = 0; from < rows.length; from += ROWS_AT_ONCE) {
       const some = rows.slice(from, from + ROWS_AT_ONCE);
@@ -88,13 +86,8 @@ function fillGaps(routing: SessionDependencies, rows: readonly Gap[], counter: n
       const made = encodeReplacing(undefined, replica.mintingActor(null), counter, written);
       together.push({ address, context: undefined, written: [], made });
     }
-    const outcome = new SharedOutcome();
     let kept = 0;
-    let missing = 1 + others.length;
-    const ended = (failure: Failure | undefined): void => {
-      outcome.add(failure);
-      if (--missing === 0) done(outcome.failure, kept);
-    };
+    const ended = afterAll(1 + others.length, (failure) => done(failure, kept));
     // These need a look at what replicas hold.
     const apart = new Session(routing);
     for (const gap of others) {

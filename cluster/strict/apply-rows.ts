@@ -1,9 +1,11 @@
 /** Brings rows that are decided to all nodes that are to hold them. */
+
+import { addTo } from '../add-to.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { NodeId } from '../ring/ring.js';
 import type { ByPlace, RowsToApply } from './questions.js';
 import { placementOf, placeOf, type StrictNode, writtenOf } from './strict-node.js';
-import { Agreements, addTo, idsOf, type StrictPlace, type Terms } from './terms.js';
+import { Agreements, idsOf, type StrictPlace, type Terms } from './terms.js';
 
 interface Around {
   /** They get the rows of their places, and hear of the end if there are none. */

@@ -6,13 +6,14 @@
  *   install ──> the voters     the new terms. The open votes are those of the highest epoch that a majority has told of
  * ```
  */
+
+import { addTo } from '../add-to.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Reply } from './calls.js';
 import type { ByPlace, PlaceState, PlaceStates } from './questions.js';
 import { placementOf, type StrictNode, writtenOf } from './strict-node.js';
 import {
   Agreements,
-  addTo,
   idsOf,
   isMajority,
   nIn,

@@ -15,11 +15,12 @@ import { askAnyway } from '../quorum/eligibility/relay.js';
 import type { NodeId } from '../ring/ring.js';
 import { areElsewhere, fetchAnswers, type LongAnswers } from '../routing/long-answers.js';
 import { FieldReader, FieldWriter, readable } from '../wire/byte-fields.js';
+import { decode } from '../wire/codecs.js';
 import type { Peer } from '../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 import { FOLDER_STATE, type Folders } from './folders.js';
 import { CALL_TRIES_MAX, PIECE_BYTES, PIECES_KEPT_MS } from './limits.js';
-import { decode, type Question, type Questions } from './questions.js';
+import type { Question, Questions } from './questions.js';
 import type { Voter } from './terms.js';
 
 export interface Reply<Answer> {
@@ -165,7 +166,7 @@ export class Calls {
       }
     }
     if (typeof reply === 'string') return undefined;
-    return areElsewhere(reply) ? fetchAnswers(reply, this.node.longAnswers, () => peer) : reply;
+    return areElsewhere(reply) ? fetchAnswers(reply, peer, this.node.world.timers) : reply;
   }
 
   #sendPiece(peer: Peer, body: Buffer): Promise<Buffer | string> {

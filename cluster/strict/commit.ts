@@ -8,6 +8,7 @@
  * ```
  */
 
+import { addTo } from '../add-to.js';
 import { LEADER_GONE } from '../executor/locked-key.js';
 import type { StrictTransaction } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
@@ -18,22 +19,14 @@ import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { joinClocks, type VersionVector } from '../version/object.js';
 import { readable } from '../wire/byte-fields.js';
+import { decode } from '../wire/codecs.js';
 import { applyRows } from './apply-rows.js';
 import type { Reply } from './calls.js';
 import { askFate } from './fate.js';
 import { AGAIN_MS, END_LATER_MS, FATE_MS_MAX, VOTE_BYTES_MAX } from './limits.js';
-import { decode, FATE, VERDICT, type Voted } from './questions.js';
+import { FATE, VERDICT, type Voted } from './questions.js';
 import { noMajority, placeOf, type StrictNode } from './strict-node.js';
-import {
-  Agreements,
-  addTo,
-  idsOf,
-  mayBeMajority,
-  type StrictPlace,
-  type Terms,
-  type Vote,
-  type VoteId,
-} from './terms.js';
+import { Agreements, idsOf, mayBeMajority, type StrictPlace, type Terms, type Vote, type VoteId } from './terms.js';
 
 const TOO_LONG: Failure = {
   code: 'Refused',

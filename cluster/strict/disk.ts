@@ -8,6 +8,8 @@
  * | `place N` | a `PlaceRecord` |
  * | `vote ID` | a `Vote` |
  */
+
+import { pagesOf } from '../background/store-pages.js';
 import type { Log } from '../ports/log.js';
 import type { Store, StoreWrite } from '../ports/store.js';
 import type { Timer } from '../ports/timers.js';
@@ -21,17 +23,9 @@ export type StrictRows = ReadonlyMap<string, Buffer>;
 
 /** Who has a damaged row may have forgotten a promise, and begins as a new folder. Rejects with `StoreError`. */
 export async function loadStrictRows(store: Store, log: Log): Promise<StrictRows> {
-  const { from, to } = kindRange(STORAGE_KIND.strict);
-  const scan = store.scan(from, to);
   const rows = new Map<string, Buffer>();
-  try {
-    for (let count = ROWS_A_STEP; count === ROWS_A_STEP; ) {
-      const some = await scan.next(ROWS_A_STEP);
-      for (const { key, value } of some) rows.set(storedKey(key), value);
-      count = some.length;
-    }
-  } finally {
-    await scan.close();
+  for await (const page of pagesOf(store, kindRange(STORAGE_KIND.strict), ROWS_A_STEP)) {
+    for (const { key, value } of page) rows.set(storedKey(key), value);
   }
   if ([...rows.values()].every(({ length }) => length > 0)) return rows;
   log.error({}, 'a row of votes is damaged: this node copies strict keys from others before it votes');

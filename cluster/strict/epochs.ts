@@ -1,5 +1,6 @@
 /** The epochs that this node has begun as a lead, and the votes of earlier ones that it has to end. */
 
+import { addTo } from '../add-to.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { lifeOf } from '../version/actor.js';
@@ -11,7 +12,7 @@ import { askFate } from './fate.js';
 import { COMMITTED_KEPT_US, LOOK_MS } from './limits.js';
 import { type ByPlace, FATE, type PlaceFate } from './questions.js';
 import { hasPrimaries, leadOfPlace, type StrictNode } from './strict-node.js';
-import { addTo, counterIn, type StrictPlace, type Vote, type VoteId, type Voters } from './terms.js';
+import { counterIn, type StrictPlace, type Vote, type VoteId, type Voters } from './terms.js';
 import type { Voting } from './voting.js';
 
 export interface OwnEpoch extends Epoch {

@@ -2,10 +2,12 @@
  * What has become of a vote. Whoever is in doubt asks the leads of its places. Each begins a new epoch first, so its answer holds for ever: the
  * vote is open in that epoch, or it is not.
  */
+
+import { addTo } from '../add-to.js';
 import type { NodeId } from '../ring/ring.js';
 import { type ByPlace, FATE, type PlaceFate } from './questions.js';
 import { leadOfPlace, type StrictNode } from './strict-node.js';
-import { addTo, type StrictPlace, type Vote } from './terms.js';
+import type { StrictPlace, Vote } from './terms.js';
 
 /** `fates` has the places whose leads have answered. It ends early once it `isEnough`. Never rejects. */
 export async function askFates(

@@ -7,9 +7,8 @@
  */
 import type { World } from '../ports/world.js';
 import type { NodeId } from '../ring/ring.js';
-import { fieldsOf, mapOf, U32, U64 } from '../wire/codecs.js';
+import { decode, encode, fieldsOf, mapOf, NODE_ID, U32, U64 } from '../wire/codecs.js';
 import type { StrictDisk, StrictRows } from './disk.js';
-import { decode, encode, NODE_ID } from './questions.js';
 
 export interface FolderState {
   readonly folder: number;

@@ -1,5 +1,6 @@
 /** Before a lead gives strict keys to a transaction: it has an epoch, no earlier vote on them is open, and its own copy has all that is decided. */
 
+import { addTo } from '../add-to.js';
 import { hideByOwnHead } from '../collections/agreement.js';
 import { loadRows, storeFailure } from '../collections/row-source.js';
 import type { KeysGiven } from '../executor/strict-keys.js';
@@ -10,13 +11,14 @@ import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { highestCounter, newestKind } from '../version/encoded.js';
 import { LARGE } from '../version/kinds.js';
+import { encode } from '../wire/codecs.js';
 import type { Peer } from '../wire/peer.js';
 import type { Epochs, OwnEpoch } from './epochs.js';
 import { AGAIN_MS, MAJORITY_WAIT_MS, READS_A_STEP } from './limits.js';
 import { mergeRows } from './own-rows.js';
-import { type ByPlace, encode, type KeyAsked } from './questions.js';
+import type { ByPlace, KeyAsked } from './questions.js';
 import { leadOfPlace, noMajority, placeOf, type StrictNode } from './strict-node.js';
-import { Agreements, addTo, idsOf, isMajority, type StrictPlace, type Terms } from './terms.js';
+import { Agreements, idsOf, isMajority, type StrictPlace, type Terms } from './terms.js';
 
 const IN_DOUBT: Failure = {
   code: 'Unavailable',

@@ -2,12 +2,13 @@
 import { storeFailure } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
 import { inParts } from '../in-parts.js';
+import { mergeLocally } from '../quorum/merge-locally.js';
 import type { FinalRow } from '../quorum/write-all.js';
-import { LOG, REFUSED, STORED } from '../replica/replica.js';
-import { NO_ROOM, whenKnown } from '../replica/when-known.js';
+import { LOG } from '../replica/replica.js';
+import { whenKnown } from '../replica/when-known.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { highestCounter, objectAlone } from '../version/encoded.js';
+import { objectAlone } from '../version/encoded.js';
 import type { VersionVector } from '../version/object.js';
 import { ROWS_A_STEP } from './limits.js';
 import type { KeyAsked, KeyRead, RowsToApply } from './questions.js';
@@ -34,31 +35,12 @@ export async function mergeRows(
   if (left === 0) merged();
   for (const some of inParts(rows, ROWS_A_STEP)) {
     left -= some.length;
-    const failure = await mergeSome(node, some, left === 0 ? merged : undefined);
+    const failure = await new Promise<Failure | undefined>((stored) =>
+      mergeLocally(node, some, { durability: LOG, isWhole: false }, () => left === 0 && merged(), stored),
+    );
     if (failure !== undefined) return failure;
   }
   return undefined;
-}
-
-function mergeSome(
-  { hybridClock, replica }: StrictNode,
-  rows: readonly FinalRow[],
-  merged: (() => void) | undefined,
-): Promise<Failure | undefined> {
-  const group = {
-    addresses: rows.map(({ address }) => address),
-    objects: rows.map(({ object }) => object),
-    isWhole: false,
-  };
-  for (const object of group.objects) hybridClock.observe(highestCounter(object));
-  return new Promise((stored) => {
-    whenKnown(replica, group.addresses, (unknown) => {
-      const answer = unknown === undefined ? replica.writeTogether(group, true, LOG, { stored }) : undefined;
-      if (answer === undefined) return stored(unknown ?? NO_ROOM);
-      if (answer !== REFUSED) merged?.();
-      if (answer === STORED) stored(undefined);
-    });
-  });
 }
 
 async function apply(

@@ -5,14 +5,26 @@
 
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
-import type { NodeId } from '../ring/ring.js';
 import type { ObjectBytes } from '../version/codec.js';
-import { decodeSeen, encodeSeen } from '../version/collection.js';
-import { objectAlone } from '../version/encoded.js';
-import type { VersionVector } from '../version/object.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
-import { type Codec, FLAG, fieldsOf, listOf, mapOf, maybe, NO_FIELDS, TEXT, U8, U32, U64 } from '../wire/codecs.js';
-import { checked, readAddress, writeAddress } from '../wire/row-fields.js';
+import { MalformedFields } from '../wire/byte-fields.js';
+import {
+  type Codec,
+  decode,
+  encode,
+  FLAG,
+  fieldsOf,
+  listOf,
+  mapOf,
+  maybe,
+  NO_FIELDS,
+  NODE_ID,
+  TEXT,
+  U8,
+  U32,
+  U64,
+  where,
+} from '../wire/codecs.js';
+import { addressIn, CLOCK, OBJECT } from '../wire/row-fields.js';
 import { LISTS_KEPT_MAX } from './limits.js';
 import { PREFIXES, type Prefixes } from './rules.js';
 import {
@@ -111,30 +123,6 @@ export interface TurningTold {
   readonly configured: Prefixes;
 }
 
-export const NODE_ID: Codec<NodeId> = { write: (to, id) => to.hex(id, 20), read: (from) => from.hex(20) as NodeId };
-const OBJECT: Codec<ObjectBytes> = {
-  write: (to, object) => to.bytes(objectAlone(object)),
-  read: (from) => checked(from.bytes()),
-};
-const CLOCK: Codec<VersionVector> = {
-  write: (to, clock) => to.bytes(encodeSeen(clock)),
-  read: (from) => decodeSeen(from.bytes()),
-};
-
-export function encode<T>(codec: Codec<T>, value: T): Buffer {
-  const writer = new FieldWriter();
-  codec.write(writer, value);
-  return writer.finish();
-}
-
-/** Throws `MalformedFields`. */
-export function decode<T>(codec: Codec<T>, bytes: Buffer): T {
-  const reader = new FieldReader(bytes);
-  const value = codec.read(reader);
-  reader.end();
-  return value;
-}
-
 /** Behind their length. Most places share a few lists, and each transaction is told them. */
 function votersCodec(): Codec<Voters> {
   const plain = listOf(listOf(fieldsOf<Voter>({ id: NODE_ID, folder: U64 })));
@@ -157,28 +145,15 @@ function votersCodec(): Codec<Voters> {
   };
 }
 
-function placeCodec(partitionCount: number): Codec<StrictPlace> {
-  return {
-    write: U32.write,
-    read(from) {
-      const place = from.u32() as StrictPlace;
-      if (partitionIn(place) >= partitionCount || nIn(place) === 0) throw new MalformedFields('there is no such place');
-      return place;
-    },
-  };
-}
-
 function question<Asked, Answer>(code: number, asked: Codec<Asked>, answer: Codec<Answer>): Question<Asked, Answer> {
   return { code, asked, answer };
 }
 
 export function questionsOf(partitionCount: number) {
-  const place = placeCodec(partitionCount);
+  const exists = (each: StrictPlace): boolean => partitionIn(each) < partitionCount && nIn(each) > 0;
+  const place = where(U32 as Codec<StrictPlace>, exists, 'there is no such place');
   const [places, ids] = [listOf(place), listOf(TEXT)];
-  const address: Codec<Address> = {
-    write: (to, value) => writeAddress(to, value, partitionCount),
-    read: (from) => readAddress(from, partitionCount),
-  };
+  const address = addressIn(partitionCount);
   const rows = listOf(fieldsOf<FinalRow>({ address, object: OBJECT }));
   const terms = fieldsOf<Terms>({ epoch: U64, voters: votersCodec() });
   const epochs = mapOf(place, U64);

@@ -3,6 +3,7 @@
  * the key. Each write that is decided is then in the rows of one of them. The reads of a turn share one question to each node.
  */
 
+import { addTo } from '../add-to.js';
 import { tidiedValue } from '../executor/one-value.js';
 import type { QuickDone } from '../executor/strict-keys.js';
 import { inParts } from '../in-parts.js';
@@ -13,7 +14,7 @@ import { joinBytes, objectAlone } from '../version/encoded.js';
 import type { Peer } from '../wire/peer.js';
 import { EXPIRES_SOON_MS, QUICK_READ_MS_MAX, READS_A_STEP } from './limits.js';
 import { placeOf, type StrictNode } from './strict-node.js';
-import { addTo, type StrictPlace, type Terms } from './terms.js';
+import type { StrictPlace, Terms } from './terms.js';
 import type { Voting } from './voting.js';
 
 class QuickRead {

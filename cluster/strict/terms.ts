@@ -78,13 +78,6 @@ export function isSameList(one: readonly Voter[], other: readonly Voter[]): bool
   return one.length === other.length && one.every(isInOther);
 }
 
-/** Adds an item to the list of a key. */
-export function addTo<K, V>(lists: Map<K, V[]>, key: K, item: V): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [item]);
-  else list.push(item);
-}
-
 /** Who has agreed to something, for each of some places. */
 export class Agreements {
   readonly #agreed = new Map<StrictPlace, Map<NodeId, number>>();

@@ -9,12 +9,12 @@ import type { NodeId } from '../ring/ring.js';
 import type { SharedTexts } from '../shared-texts/shared-texts.js';
 import type { TextState } from '../shared-texts/text-state.js';
 import { readable } from '../wire/byte-fields.js';
-import { U64 } from '../wire/codecs.js';
+import { decode, encode, U64 } from '../wire/codecs.js';
 import type { Peer } from '../wire/peer.js';
 import type { Founding } from './begin-epoch.js';
 import type { StrictRows } from './disk.js';
 import { LOOK_MS, TURNING_LOOK_MS } from './limits.js';
-import { decode, encode, type TurningTold } from './questions.js';
+import type { TurningTold } from './questions.js';
 import {
   areSame,
   changedRules,

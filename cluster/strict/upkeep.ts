@@ -8,6 +8,8 @@
  *
  * As a voter it asks about votes that stay open.
  */
+
+import { addTo } from '../add-to.js';
 import type { NodeId } from '../ring/ring.js';
 import { type Founding, statesOf } from './begin-epoch.js';
 import type { Epochs, OwnEpoch } from './epochs.js';
@@ -15,17 +17,7 @@ import { askFates } from './fate.js';
 import { AWAY_MS_MAX, LOOK_MS, TRY_AGAIN_LOOKS, VOTE_OPEN_MS_MAX } from './limits.js';
 import { FATE } from './questions.js';
 import { leadOfPlace, placementOf, type StrictNode, writtenOf } from './strict-node.js';
-import {
-  addTo,
-  idsOf,
-  isMajority,
-  isSameList,
-  nIn,
-  type StrictPlace,
-  strictPlace,
-  type Vote,
-  type Voter,
-} from './terms.js';
+import { idsOf, isMajority, isSameList, nIn, type StrictPlace, strictPlace, type Vote, type Voter } from './terms.js';
 import type { Voting } from './voting.js';
 
 export class Upkeep {

@@ -2,12 +2,11 @@
 import { isLiveRecord } from '../memory/record.js';
 import type { Address } from '../ring/address.js';
 import { highestCounter } from '../version/encoded.js';
+import { decode, encode } from '../wire/codecs.js';
 import type { StrictRows } from './disk.js';
 import { COMMITTED_KEPT_US } from './limits.js';
 import {
   type ByPlace,
-  decode,
-  encode,
   FATE,
   type PlaceFate,
   type PlaceRecord,

@@ -10,7 +10,9 @@
  *
  * A version is the fingerprint of what was written; 0: there were several.
  */
-import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+
+import { FieldWriter, readFields } from '../wire/byte-fields.js';
+import { fieldsOf, prefixed, restOf, TEXT, U32 } from '../wire/codecs.js';
 import { NAMES_BYTES_MAX } from './limits.js';
 
 export const WHAT_IS_NEW = 1;
@@ -18,6 +20,7 @@ export const ASK_ME = 2;
 
 const ANYTHING = 1;
 const NAMES = 2;
+const KEYS = prefixed(NAMES, restOf(fieldsOf({ version: U32, name: TEXT })));
 /** What a name takes beside its characters, about. */
 const NAME_BYTES = 64;
 
@@ -61,17 +64,5 @@ export class News {
 
 /** The keys. Undefined: anything may have been written, also where a node could not answer. */
 export function readNews(answer: Buffer): readonly WrittenKey[] | undefined {
-  if (answer[0] !== NAMES) return undefined;
-  const reader = new FieldReader(answer.subarray(1));
-  const keys: WrittenKey[] = [];
-  try {
-    while (!reader.isAtEnd()) {
-      const version = reader.u32();
-      keys.push([reader.text(), version]);
-    }
-  } catch (error) {
-    if (!(error instanceof MalformedFields)) throw error;
-    return undefined;
-  }
-  return keys;
+  return readFields(answer, KEYS.read)?.map(({ name, version }) => [name, version]);
 }

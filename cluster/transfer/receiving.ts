@@ -10,9 +10,9 @@
  */
 import { BackgroundLoop } from '../background/loop.js';
 import { type PulledRow, pullPage } from '../background/pull.js';
-import type { Failure } from '../failure.js';
+import { mergeRow } from '../background/replica-calls.js';
 import { StoreError } from '../ports/store.js';
-import { LOG, STORED } from '../replica/replica.js';
+import { LOG } from '../replica/replica.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 import { highestCounter } from '../version/encoded.js';
@@ -255,10 +255,7 @@ export class Receiving extends BackgroundLoop {
   #merge({ address, object }: PulledRow): Promise<boolean> {
     const { replica, hybridClock } = this.#node;
     hybridClock.observe(highestCounter(object));
-    return new Promise((resolve) => {
-      const waiter = { stored: (failure: Failure | undefined) => resolve(failure === undefined) };
-      if (replica.merge(address, object, LOG, waiter) === STORED) resolve(true);
-    });
+    return mergeRow(replica, address, object, LOG);
   }
 
   /** The first reachable source for the place. Prefers one that has not failed before. */

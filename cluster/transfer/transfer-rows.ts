@@ -10,13 +10,16 @@
  * The row is written after the rows that it counts. So a crash never loses rows that it says are there.
  */
 
+import { pagesOf } from '../background/store-pages.js';
 import type { Log } from '../ports/log.js';
 import type { Store } from '../ports/store.js';
 import type { KeyMark } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { kindRange, STORAGE_KIND, storageKey, storedDb, storedKey, storedPartition } from '../storage/layout.js';
 import { writeRows } from '../storage/store-calls.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+import { readable } from '../wire/byte-fields.js';
+import { type Codec, decode, encode, enumOf, fieldsOf, TEXT, U64 } from '../wire/codecs.js';
+import { MARK } from '../wire/row-fields.js';
 import type { Place } from './roles.js';
 
 /** Append-only: a number never gets another meaning. */
@@ -40,6 +43,8 @@ export interface TransferRow extends Place {
   readonly mark: KeyMark | undefined;
 }
 
+const SOURCE = TEXT as Codec<TransferRow['source']>;
+const VALUE = fieldsOf({ state: enumOf(STATES), keys: U64, bytes: U64, beganMs: U64, source: SOURCE, mark: MARK });
 const NAME = 'transfer';
 const SCAN_ROWS = 256;
 
@@ -67,7 +72,7 @@ export class TransferRows {
   /** Rejects with `StoreError`. The copy in memory is changed in any case. */
   put(...rows: readonly TransferRow[]): Promise<void> {
     for (const row of rows) this.#rows.set(numberOf(row), row);
-    return this.#write(rows.map((row) => ({ key: keyOf(row), value: encode(row) })));
+    return this.#write(rows.map((row) => ({ key: keyOf(row), value: encode(VALUE, row) })));
   }
 
   /** Rejects with `StoreError`. The copy in memory is changed in any case. */
@@ -98,49 +103,18 @@ export function numberOf({ partition, n }: Place): number {
 }
 
 async function read(store: Store, log: Log): Promise<TransferRow[]> {
-  const { from, to } = kindRange(STORAGE_KIND.meta);
-  const scan = store.scan(from, to);
   const found: TransferRow[] = [];
-  try {
-    for (;;) {
-      const rows = await scan.next(SCAN_ROWS);
-      for (const { key, value } of rows) {
-        if (storedKey(key) !== NAME) continue;
-        const row = decode({ partition: storedPartition(key), n: storedDb(key) }, value);
-        if (row !== undefined) found.push(row);
-        else log.error({ partition: storedPartition(key) }, 'a stored mark of a transfer is damaged');
-      }
-      if (rows.length < SCAN_ROWS) return found;
+  for await (const rows of pagesOf(store, kindRange(STORAGE_KIND.meta), SCAN_ROWS)) {
+    for (const { key, value } of rows) {
+      if (storedKey(key) !== NAME) continue;
+      const row = readable(() => decode(VALUE, value));
+      if (row !== undefined) found.push({ partition: storedPartition(key), n: storedDb(key), ...row });
+      else log.error({ partition: storedPartition(key) }, 'a stored mark of a transfer is damaged');
     }
-  } finally {
-    await scan.close();
   }
+  return found;
 }
 
 function keyOf({ partition, n }: Place): Buffer {
   return storageKey(STORAGE_KIND.meta, partition, n, NAME);
-}
-
-function encode({ state, keys, bytes, beganMs, source, mark }: TransferRow): Buffer {
-  const fields = new FieldWriter().u8(STATES.indexOf(state)).u64(keys).u64(bytes).u64(beganMs).text(source);
-  return (mark === undefined ? fields.u8(0) : fields.u8(1).u8(mark.db).text(mark.key)).finish();
-}
-
-function decode(place: Place, value: Buffer): TransferRow | undefined {
-  try {
-    const fields = new FieldReader(value);
-    const state = STATES[fields.u8()];
-    const row = {
-      keys: fields.u64(),
-      bytes: fields.u64(),
-      beganMs: fields.u64(),
-      source: fields.text() as NodeId | '',
-    };
-    const mark = fields.u8() === 0 ? undefined : { db: fields.u8(), key: fields.text() };
-    fields.end();
-    return state === undefined ? undefined : { ...place, state, ...row, mark };
-  } catch (error) {
-    if (error instanceof MalformedFields) return undefined;
-    throw error;
-  }
 }

@@ -3,7 +3,9 @@
  * node tells it who waits, again and again, and when they are called it lets them try.
  */
 
+import { within } from '../background/deadline.js';
 import { ask } from '../background/peer-calls.js';
+import { inPartsOfBytes } from '../in-parts.js';
 import type { PeerSet } from '../peers.js';
 import type { Timer } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
@@ -12,20 +14,13 @@ import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { CollectionType } from '../version/collection.js';
 import { newestLiveSibling } from '../version/encoded.js';
-import { MalformedFields } from '../wire/byte-fields.js';
+import { readable } from '../wire/byte-fields.js';
 import type { Peer } from '../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 import { type AwaitedKey, LeadLines } from './lead-lines.js';
 import { CALL_LOOK_MS, ENTER_MS_MAX, MESSAGE_BYTES, TELL_AGAIN_MS } from './limits.js';
 import type { Outcome, Waiter } from './line.js';
-import {
-  decodeMessage,
-  decodeOutcome,
-  encodeMessage,
-  encodeOutcome,
-  type WaiterAtKey,
-  type WaitingMessage,
-} from './message.js';
+import { decodeMessage, decodeOutcome, encodeMessage, encodeOutcome, type WaiterAtKey } from './message.js';
 
 const NOTHING = Buffer.alloc(0);
 const DONE = Buffer.of(0);
@@ -83,14 +78,7 @@ export class Waiting {
     const own: OwnWaiter = { ...waits, places: [], trying: undefined, next: undefined };
     this.#own.set(own.id, own);
     this.#tellsAgain ??= timers.every(TELL_AGAIN_MS, () => this.#tell('enter', this.#own.values()));
-    const entered = Promise.all(this.#tell('enter', [own]));
-    await new Promise<void>((resolve) => {
-      const limit = timers.after(ENTER_MS_MAX, resolve);
-      void entered.then(() => {
-        limit.stop();
-        resolve();
-      });
-    });
+    await within(timers, ENTER_MS_MAX, Promise.all(this.#tell('enter', [own])));
   }
 
   /** There may be something now though no key was written. */
@@ -115,11 +103,8 @@ export class Waiting {
   }
 
   readonly answer: AnswerQuery = (from, body, answer) => {
-    let message: WaitingMessage;
-    try {
-      message = decodeMessage(body, this.#node.routes.partitionCount);
-    } catch (error) {
-      if (!(error instanceof MalformedFields)) throw error;
+    const message = readable(() => decodeMessage(body, this.#node.routes.partitionCount));
+    if (message === undefined) {
       answer(NOTHING);
       return;
     }
@@ -208,7 +193,7 @@ export class Waiting {
     for (const [peer, places] of byLead) {
       if (peer === undefined) this.#lines[kind](this.#self, places);
       else {
-        for (const some of inMessages(places)) {
+        for (const some of inPartsOfBytes(places, ({ address }) => address.key.length, MESSAGE_BYTES)) {
           answers.push(ask(peer, QUERY_KIND.waiting, encodeMessage({ kind, places: some })));
         }
       }
@@ -221,17 +206,4 @@ export class Waiting {
     // What is not in memory may be there.
     return object === undefined || (object !== null && newestLiveSibling(object, this.#node.world.clock.nowMs()) >= 0);
   }
-}
-
-function* inMessages(places: readonly WaiterAtKey[]): Generator<readonly WaiterAtKey[], void> {
-  let from = 0;
-  let bytes = 0;
-  for (const [index, { address }] of places.entries()) {
-    bytes += address.key.length;
-    if (bytes < MESSAGE_BYTES) continue;
-    yield places.slice(from, index + 1);
-    from = index + 1;
-    bytes = 0;
-  }
-  if (from < places.length) yield places.slice(from);
 }

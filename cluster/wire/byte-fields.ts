@@ -200,8 +200,13 @@ export function readable<T>(read: () => T): T | undefined {
 }
 
 /** Reads a count, and then that many items. A count that is too high ends with the bytes. */
-export function readEach<T>(reader: FieldReader, read: () => T): T[] {
+export function readEach<T>(reader: FieldReader, read: () => T, count = reader.u32()): T[] {
   const items: T[] = [];
-  for (let left = reader.u32(); left > 0; left--) items.push(read());
+  for (let left = count; left > 0; left--) items.push(read());
   return items;
+}
+
+/** What `read` makes of the first fields of `bytes`. Undefined: they are malformed. */
+export function readFields<T>(bytes: Buffer, read: (reader: FieldReader) => T): T | undefined {
+  return readable(() => read(new FieldReader(bytes)));
 }

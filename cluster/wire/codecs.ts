@@ -1,5 +1,6 @@
 /** Bytes that follow from the shape of a value: its fields one after the other, little-endian. A list has a u32 count before its items. */
-import { type FieldReader, type FieldWriter, readEach } from './byte-fields.js';
+import type { NodeId } from '../ring/ring.js';
+import { FieldReader, FieldWriter, MalformedFields, readEach } from './byte-fields.js';
 
 /** `read` throws `MalformedFields`. What it gives may be a slice of the input. */
 export interface Codec<T> {
@@ -7,21 +8,96 @@ export interface Codec<T> {
   read(from: FieldReader): T;
 }
 
+export type ValueOf<C> = C extends Codec<infer T> ? T : never;
+
+export function encode<T>(codec: Codec<T>, value: T): Buffer {
+  const writer = new FieldWriter();
+  codec.write(writer, value);
+  return writer.finish();
+}
+
+/** Throws `MalformedFields`. */
+export function decode<T>(codec: Codec<T>, bytes: Buffer): T {
+  const reader = new FieldReader(bytes);
+  const value = codec.read(reader);
+  reader.end();
+  return value;
+}
+
 export const U8: Codec<number> = { write: (to, value) => to.u8(value), read: (from) => from.u8() };
+export const U16: Codec<number> = { write: (to, value) => to.u16(value), read: (from) => from.u16() };
 export const U32: Codec<number> = { write: (to, value) => to.u32(value), read: (from) => from.u32() };
 export const U64: Codec<number> = { write: (to, value) => to.u64(value), read: (from) => from.u64() };
 export const FLAG: Codec<boolean> = { write: (to, value) => to.u8(Number(value)), read: (from) => from.u8() !== 0 };
 /** A binary string, behind its length. */
 export const TEXT: Codec<string> = { write: (to, value) => to.text(value), read: (from) => from.text() };
+export const UTF8: Codec<string> = {
+  write: (to, value) => to.bytes(Buffer.from(value)),
+  read: (from) => from.bytes().toString(),
+};
+export const BYTES: Codec<Buffer> = { write: (to, value) => to.bytes(value), read: (from) => from.bytes() };
+export const NODE_ID = hexOf(20) as Codec<NodeId>;
 export const NO_FIELDS: Codec<null> = { write: () => undefined, read: () => null };
 
-export function listOf<T>(item: Codec<T>): Codec<readonly T[]> {
+export function rawOf(bytes: number): Codec<Buffer> {
+  return { write: (to, value) => to.raw(value), read: (from) => from.raw(bytes) };
+}
+
+export function hexOf(bytes: number): Codec<string> {
+  return { write: (to, value) => to.hex(value, bytes), read: (from) => from.hex(bytes) };
+}
+
+/** One of `values`, as its index in a u8. */
+export function enumOf<const T>(values: readonly T[]): Codec<T> {
+  const index = where(U8, (at) => at < values.length, 'a code is not known');
+  return { write: (to, value) => to.u8(values.indexOf(value)), read: (from) => values[index.read(from)] };
+}
+
+/** Rejects values that are read and fail the test. */
+export function where<T>(codec: Codec<T>, isValid: (value: T) => boolean, reason: string): Codec<T> {
+  return {
+    write: codec.write,
+    read(from) {
+      const value = codec.read(from);
+      if (!isValid(value)) throw new MalformedFields(reason);
+      return value;
+    },
+  };
+}
+
+/** The value after a constant u8, such as a format or a status. */
+export function prefixed<T>(first: number, codec: Codec<T>): Codec<T> {
+  return {
+    write: (to, value) => codec.write(to.u8(first), value),
+    read(from) {
+      const found = from.u8();
+      if (found !== first) throw new MalformedFields(`a message starts with ${found} instead of ${first}`);
+      return codec.read(from);
+    },
+  };
+}
+
+export function listOf<T>(item: Codec<T>, count = U32): Codec<readonly T[]> {
   return {
     write(to, items) {
-      to.u32(items.length);
+      count.write(to, items.length);
       for (const each of items) item.write(to, each);
     },
-    read: (from) => readEach(from, () => item.read(from)),
+    read: (from) => readEach(from, () => item.read(from), count.read(from)),
+  };
+}
+
+/** Items without a count, up to the end of the message. */
+export function restOf<T>(item: Codec<T>): Codec<readonly T[]> {
+  return {
+    write(to, items) {
+      for (const each of items) item.write(to, each);
+    },
+    read(from) {
+      const items: T[] = [];
+      while (!from.isAtEnd()) items.push(item.read(from));
+      return items;
+    },
   };
 }
 
@@ -40,12 +116,13 @@ export function mapOf<K, V>(key: Codec<K>, value: Codec<V>): Codec<ReadonlyMap<K
 
 /** A u8 says whether the value follows. */
 export function maybe<T>(codec: Codec<T>): Codec<T | undefined> {
+  const isPresent = enumOf([false, true]);
   return {
     write(to, value) {
       to.u8(Number(value !== undefined));
       if (value !== undefined) codec.write(to, value);
     },
-    read: (from) => (from.u8() === 0 ? undefined : codec.read(from)),
+    read: (from) => (isPresent.read(from) ? codec.read(from) : undefined),
   };
 }
 
@@ -61,5 +138,28 @@ export function fieldsOf<T>(codecs: { readonly [K in keyof T]-?: Codec<T[K]> }):
       for (const name of names) value[name] = codecs[name].read(from);
       return value;
     },
+  };
+}
+
+/** The code and the fields of each variant, by its name. */
+type Variants = Record<string, readonly [code: number, fields: Record<string, Codec<unknown>>]>;
+type Variant<Tag extends string, V extends Variants> = {
+  [Name in keyof V]: Record<Tag, Name> & { readonly [Field in keyof V[Name][1]]: ValueOf<V[Name][1][Field]> };
+}[keyof V];
+
+/** A union whose property `tag` names the variant: its code as a u8, and then its fields. */
+export function oneOf<Tag extends string, V extends Variants>(tag: Tag, variants: V): Codec<Variant<Tag, V>> {
+  const byCode = new Map<number, Codec<unknown>>();
+  for (const [name, [code, fields]] of Object.entries(variants)) {
+    byCode.set(code, fieldsOf({ [tag]: { write: (to: FieldWriter) => to.u8(code), read: () => name }, ...fields }));
+  }
+  const variant = (code: number): Codec<Variant<Tag, V>> => {
+    const codec = byCode.get(code);
+    if (codec === undefined) throw new MalformedFields(`${tag} ${code} is not known`);
+    return codec as Codec<Variant<Tag, V>>;
+  };
+  return {
+    write: (to, value) => variant(variants[value[tag]][0]).write(to, value),
+    read: (from) => variant(from.u8()).read(from),
   };
 }

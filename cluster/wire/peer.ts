@@ -63,6 +63,11 @@ export interface ReplyHandler {
   failed(peer: Peer, reason: 'unreachable' | 'timeout' | 'refused'): void;
 }
 
+type FailureHandler = Pick<ReplyHandler, 'failed'>;
+export type PutHandler = Pick<ReplyHandler, 'putReplied' | 'failed'>;
+export type GetHandler = Pick<ReplyHandler, 'getReplied' | 'failed'>;
+export type QueryHandler = Pick<ReplyHandler, 'forwardReplied' | 'failed'>;
+
 /**
  * A request is given up this many ticks before its timeout, or up to one tick later. So there is time to run it
  * elsewhere.
@@ -78,7 +83,8 @@ export class Peer implements ConnectionOwner, WatchedLink {
   /** The connection, from the end of its handshake until it is lost. */
   private ready: PeerConnection | undefined;
   private identity: PeerIdentity | undefined;
-  private table = new RequestTable<ReplyHandler>(FIRST_REQUEST_ID);
+  /** It returns a handler only for the kind of reply that its request expects. */
+  private table = new RequestTable<FailureHandler & Partial<ReplyHandler>>(FIRST_REQUEST_ID);
   /** Round trips of gets, because these cost the peer about the same each time. */
   private readonly gets = new RoundTrips();
   private readonly recorder: LatencyRecorder;
@@ -94,7 +100,6 @@ export class Peer implements ConnectionOwner, WatchedLink {
   private turnRequests = 0;
   private lastGetUs = 0;
   private lastRoundTripUs = 0;
-  private lastAnsweredUs = 0;
   private readyUs = 0;
   /** When the last bytes arrived on a lost link. */
   private lastHeardUs: number | undefined;
@@ -175,11 +180,6 @@ export class Peer implements ConnectionOwner, WatchedLink {
     return this.lastRoundTripUs;
   }
 
-  /** HOT PATH. When the last of the requests was made that have been answered (monotonic); 0: none was. */
-  answeredUs(): number {
-    return this.lastAnsweredUs;
-  }
-
   /** When a get was asked last (monotonic); 0: never. */
   askedUs(): number {
     return this.lastGetUs;
@@ -190,14 +190,13 @@ export class Peer implements ConnectionOwner, WatchedLink {
    * before it answers. If the peer can't be reached, or the request can't be sent, `handler.failed` is called before
    * this returns. That is so for all requests.
    */
-  put(handler: ReplyHandler, address: Address, durability: number, object: Buffer, objectLength: number): void {
+  put(handler: PutHandler, address: Address, durability: number, object: Buffer, objectLength: number): void {
     const connection = this.admit(handler, putBodyBytes(address, objectLength), address);
     if (connection === undefined) return;
     const id = this.issue(handler, PUT_REPLY, connection);
     if (id < 0) return;
     const { writer } = connection;
-    const kind = PUT;
-    appendPut(writer.out, id, address, durability, object, objectLength, kind);
+    appendPut(writer.out, id, address, durability, object, objectLength, PUT);
     writer.appended();
   }
 
@@ -205,7 +204,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
    * As `put`, with all of `object`, which is not copied. It must not change until the peer has answered, and never if
    * `handler.failed` is called.
    */
-  putUncopied(handler: ReplyHandler, address: Address, durability: number, object: Buffer): void {
+  putUncopied(handler: PutHandler, address: Address, durability: number, object: Buffer): void {
     const connection = this.admit(handler, putBodyBytes(address, object.length), address);
     if (connection === undefined) return;
     const id = this.issue(handler, PUT_REPLY, connection);
@@ -217,7 +216,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
 
   /** As `put`, but the peer stands in for `target`, and keeps a hint for it that is as safe as the object. */
   putHinted(
-    handler: ReplyHandler,
+    handler: PutHandler,
     target: NodeId,
     address: Address,
     durability: number,
@@ -237,7 +236,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
    * As `put`, for the objects of several keys: the peer writes all of them in one step, or none. `target`: it stands in for
    * that node, as with `putHinted`.
    */
-  putTogether(handler: ReplyHandler, target: NodeId | undefined, rows: RowGroup, durability: number): void {
+  putTogether(handler: PutHandler, target: NodeId | undefined, rows: RowGroup, durability: number): void {
     const bodyBytes = rowGroupBytes(rows);
     const connection = this.admit(handler, bodyBytes);
     if (connection === undefined) return;
@@ -249,7 +248,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
   }
 
   /** Asks for the peer's object; `fingerprint` is that of the version held here, 0: none. */
-  get(handler: ReplyHandler, address: Address, fingerprint: number): void {
+  get(handler: GetHandler, address: Address, fingerprint: number): void {
     const connection = this.admit(handler, getBodyBytes(address), address);
     if (connection === undefined) return;
     const id = this.issue(handler, GET_REPLY, connection);
@@ -261,12 +260,12 @@ export class Peer implements ConnectionOwner, WatchedLink {
   }
 
   /** Lets the peer coordinate an operation. `body` is in the coordinator's own encoding, and is copied. */
-  forward(handler: ReplyHandler, body: Buffer): void {
+  forward(handler: QueryHandler, body: Buffer): void {
     this.sendWhole(handler, FORWARD, body);
   }
 
   /** As `forward`, for several operations in one frame. Each is a request of its own, with its handler. */
-  forwardTogether(handlers: readonly ReplyHandler[], body: Buffer): void {
+  forwardTogether(handlers: readonly QueryHandler[], body: Buffer): void {
     const connection = this.ready;
     const fits = body.length + TOGETHER_COUNT_BYTES + FRAME_HEADER_BYTES <= this.options.frameBytesMax;
     if (connection?.ready !== true || !fits || !this.table.hasRoomFor(handlers.length)) {
@@ -281,7 +280,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
   }
 
   /** Asks the peer about itself. The answer comes through `forwardReplied`. `body` is copied. */
-  query(handler: ReplyHandler, body: Buffer): void {
+  query(handler: QueryHandler, body: Buffer): void {
     this.sendWhole(handler, QUERY, body);
   }
 
@@ -348,7 +347,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
         const handler = table.take(requestId, kind);
         if (handler === undefined) return table.replyFault(requestId, kind);
         this.measure(startUs);
-        handler.putReplied(this, bytes[start]);
+        handler.putReplied?.(this, bytes[start]);
         return undefined;
       }
       case GET_REPLY: {
@@ -358,7 +357,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
         const handler = table.take(requestId, kind);
         if (handler === undefined) return table.replyFault(requestId, kind);
         this.gets.record(this.measure(startUs), this.ready?.receivedUs ?? startUs);
-        handler.getReplied(this, getReply.same, getReply.object);
+        handler.getReplied?.(this, getReply.same, getReply.object);
         getReply.object = undefined;
         return undefined;
       }
@@ -366,7 +365,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
         const handler = table.take(requestId, kind);
         if (handler === undefined) return table.replyFault(requestId, kind);
         this.measure(startUs);
-        handler.forwardReplied(this, bytes.subarray(start, end));
+        handler.forwardReplied?.(this, bytes.subarray(start, end));
         return undefined;
       }
       case DECLINED: {
@@ -396,7 +395,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
     this.watch.attend(this);
   }
 
-  private sendWhole(handler: ReplyHandler, kind: number, body: Buffer): void {
+  private sendWhole(handler: QueryHandler, kind: number, body: Buffer): void {
     const connection = this.admit(handler, body.length);
     if (connection === undefined) return;
     const id = this.issue(handler, FORWARD_REPLY, connection);
@@ -406,7 +405,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
   }
 
   /** The connection for a request. Undefined after `handler` was told why there is none. */
-  private admit(handler: ReplyHandler, bodyBytes: number, address = NO_ADDRESS): PeerConnection | undefined {
+  private admit(handler: FailureHandler, bodyBytes: number, address = NO_ADDRESS): PeerConnection | undefined {
     const connection = this.ready;
     if (connection === undefined || !connection.ready) {
       handler.failed(this, 'unreachable');
@@ -421,7 +420,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
     return connection;
   }
 
-  private issue(handler: ReplyHandler, replyKind: number, connection: PeerConnection): number {
+  private issue(handler: FailureHandler, replyKind: number, connection: PeerConnection): number {
     // Requests that are written together share one reading of the clock.
     if (!connection.writer.pending) {
       this.turnUs = this.world.clock.monotonicUs();
@@ -438,7 +437,6 @@ export class Peer implements ConnectionOwner, WatchedLink {
     const us = (this.ready?.receivedUs ?? startUs) - startUs;
     this.recorder.record(us);
     this.lastRoundTripUs = us;
-    if (startUs > this.lastAnsweredUs) this.lastAnsweredUs = startUs;
     return us;
   }
 

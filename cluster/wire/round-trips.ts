@@ -60,11 +60,6 @@ export class RoundTrips {
     return this.average;
   }
 
-  /** When the last sample ended (monotonic). */
-  lastUs(): number {
-    return this.sampledUs;
-  }
-
   /** The time in µs within which about 99 of 100 recent round trips ended. At most a quarter too high. */
   p99Us(): number {
     return this.p99;

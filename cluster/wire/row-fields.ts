@@ -1,10 +1,14 @@
 /** Addresses and objects among the fields of a message. An address is `db u8 | slot u16 | length u32 | key`. */
 
-import { Address } from '../ring/address.js';
-import type { Slot } from '../ring/slots.js';
+import { Address, type KeyMark } from '../ring/address.js';
+import type { Partition, Slot } from '../ring/slots.js';
 import { partitionOf, SLOT_COUNT, slotsOf } from '../ring/slots.js';
-import { objectFault } from '../version/codec.js';
+import { type ObjectBytes, objectFault } from '../version/codec.js';
+import { decodeSeen, encodeSeen } from '../version/collection.js';
+import { objectAlone } from '../version/encoded.js';
+import type { VersionVector } from '../version/object.js';
 import { type FieldReader, type FieldWriter, MalformedFields } from './byte-fields.js';
+import { type Codec, fieldsOf, maybe, TEXT, U8, U16 } from './codecs.js';
 
 export function writeAddress(
   writer: FieldWriter,
@@ -24,4 +28,32 @@ export function checked<T extends Buffer | undefined>(object: T): T {
   const fault = object && objectFault(object);
   if (fault !== undefined) throw new MalformedFields(`an object is malformed: ${fault}`);
   return object;
+}
+
+export const OBJECT: Codec<ObjectBytes> = {
+  write: (to, object) => to.bytes(objectAlone(object)),
+  read: (from) => checked(from.bytes()),
+};
+export const CLOCK: Codec<VersionVector> = {
+  write: (to, clock) => to.bytes(encodeSeen(clock)),
+  read: (from) => decodeSeen(from.bytes()),
+};
+export const PARTITION = U16 as Codec<Partition>;
+/** Where a scan of a partition resumes, if anywhere. */
+export const MARK = maybe(fieldsOf<KeyMark>({ db: U8, key: TEXT }));
+
+export function addressIn(partitionCount: number): Codec<Address> {
+  return {
+    write: (to, value) => writeAddress(to, value, partitionCount),
+    read: (from) => readAddress(from, partitionCount),
+  };
+}
+
+/** For messages with addresses, whose codecs depend on the number of partitions. Builds them again only if that differs. */
+export function withAddresses<T>(build: (address: Codec<Address>) => T): (partitionCount: number) => T {
+  let last: { partitionCount: number; built: T } | undefined;
+  return (partitionCount) => {
+    if (last?.partitionCount !== partitionCount) last = { partitionCount, built: build(addressIn(partitionCount)) };
+    return last.built;
+  };
 }

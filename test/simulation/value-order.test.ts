@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { World } from '../../cluster/ports/world.js';
 import { decodeStamp, encodeStamp, STAMP_BYTES } from '../../cluster/wire/forward-stamp.js';
-import type { Peer, ReplyHandler } from '../../cluster/wire/peer.js';
+import type { Peer, QueryHandler } from '../../cluster/wire/peer.js';
 import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import type { Machine, Tampering } from './machine.js';
@@ -105,11 +105,11 @@ const IMPATIENT: Tampering = {
   },
 };
 
-class FirstAnswer implements ReplyHandler {
+class FirstAnswer implements QueryHandler {
   awaited = 1;
   isOver = false;
 
-  constructor(readonly handler: ReplyHandler) {}
+  constructor(readonly handler: QueryHandler) {}
 
   forwardReplied(peer: Peer, body: Buffer): void {
     if (this.isOver) return;
@@ -121,13 +121,5 @@ class FirstAnswer implements ReplyHandler {
     if (--this.awaited > 0 || this.isOver) return;
     this.isOver = true;
     this.handler.failed(peer, reason);
-  }
-
-  putReplied(): void {
-    throw new Error('a forwarded request was answered as a put');
-  }
-
-  getReplied(): void {
-    throw new Error('a forwarded request was answered as a get');
   }
 }

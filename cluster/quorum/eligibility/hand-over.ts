@@ -10,7 +10,7 @@ export interface Leading {
   /** Calls `done` once all present holders and waiters have unlocked these keys. */
   whenUnlocked(isMeant: (key: string) => boolean, done: () => void): void;
   /** Resolves when the commits that this node knows of are written: their leader may have failed. Undefined: there are none. */
-  whenCommitted(): Promise<void> | undefined;
+  whenCommitted(): Promise<unknown> | undefined;
 }
 
 /** Resolves when nothing is in flight here for the keys that another node leads now. */

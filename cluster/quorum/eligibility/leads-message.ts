@@ -12,57 +12,50 @@
  * ```
  */
 import type { NodeId } from '../../ring/ring.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../../wire/byte-fields.js';
-import { readStandings, type Standing, type Standings } from './standings.js';
+import {
+  decode,
+  encode,
+  FLAG,
+  fieldsOf,
+  listOf,
+  NODE_ID,
+  oneOf,
+  rawOf,
+  U32,
+  U64,
+  type ValueOf,
+} from '../../wire/codecs.js';
+import type { Standing, Standings } from './standings.js';
 
-const NOTE = 1;
-const REACH = 2;
-const OWED = 3;
+const STANDING = fieldsOf<Standing>({ node: NODE_ID, in: U64, out: U64, whole: U64 });
+const MESSAGE = oneOf('kind', {
+  note: [1, { isLast: FLAG, members: rawOf(16), standings: listOf(STANDING) }],
+  reach: [2, { node: NODE_ID }],
+  owed: [3, {}],
+});
+
+export type LeadsMessage = ValueOf<typeof MESSAGE>;
+
 /** The question for hints. */
-export const ASK_OWED = Buffer.of(OWED);
-const NODE_ID_BYTES = 20;
-const DIGEST_BYTES = 16;
-
-export type LeadsMessage =
-  | {
-      readonly kind: 'note';
-      readonly isLast: boolean;
-      readonly members: Buffer;
-      readonly standings: readonly Standing[];
-    }
-  | { readonly kind: 'reach'; readonly node: NodeId }
-  | { readonly kind: 'owed' };
+export const ASK_OWED = encode(MESSAGE, { kind: 'owed' });
 
 /** `after`: the news up to which the other node knows everything. */
 export function encodeNote(standings: Standings, members: Buffer, isLast: boolean, after = 0): Buffer {
-  const writer = new FieldWriter().u8(NOTE).u8(isLast ? 1 : 0);
-  return standings.write(writer.raw(members), after).finish();
+  return encode(MESSAGE, { kind: 'note', isLast, members, standings: standings.changedSince(after) });
 }
 
 export function encodeReach(node: NodeId): Buffer {
-  return new FieldWriter().u8(REACH).hex(node, NODE_ID_BYTES).finish();
+  return encode(MESSAGE, { kind: 'reach', node });
 }
 
 /** The answer to `owed`. Undefined: the node does not know yet, so it may be many. */
 export function encodeOwed(writes: number | undefined): Buffer {
-  return new FieldWriter().u32(Math.min(writes ?? OWED_MAX, OWED_MAX)).finish();
+  return encode(U32, Math.min(writes ?? OWED_MAX, OWED_MAX));
 }
 
 const OWED_MAX = 0xffffffff;
 
 /** Throws `MalformedFields`. */
 export function readLeadsMessage(body: Buffer): LeadsMessage {
-  const reader = new FieldReader(Buffer.from(body));
-  const message = readMessage(reader);
-  reader.end();
-  return message;
-}
-
-function readMessage(reader: FieldReader): LeadsMessage {
-  const kind = reader.u8();
-  if (kind === REACH) return { kind: 'reach', node: reader.hex(NODE_ID_BYTES) as NodeId };
-  if (kind === OWED) return { kind: 'owed' };
-  if (kind !== NOTE) throw new MalformedFields(`a message of the kind ${kind} is not known`);
-  const isLast = reader.u8() === 1;
-  return { kind: 'note', isLast, members: reader.raw(DIGEST_BYTES), standings: readStandings(reader) };
+  return decode(MESSAGE, Buffer.from(body));
 }

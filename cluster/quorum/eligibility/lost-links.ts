@@ -2,6 +2,8 @@
  * What becomes of a node to which this one has lost its link. Others in reach are asked whether it answers them: if one of them says so, that one
  * passes things on (`relay.ts`); if none does, the node is out.
  */
+
+import { within } from '../../background/deadline.js';
 import { ask } from '../../background/peer-calls.js';
 import type { World } from '../../ports/world.js';
 import type { NodeId } from '../../ring/ring.js';
@@ -83,16 +85,11 @@ export class LostLinks {
   }
 
   /** Whether that node answers this one soon. */
-  reaches(id: NodeId): Promise<boolean> {
+  async reaches(id: NodeId): Promise<boolean> {
     const peer = this.#around.others.get(id);
-    if (peer?.reachable() !== true) return Promise.resolve(false);
-    return new Promise((resolve) => {
-      const limit = this.#around.world.timers.after(REACH_MS_MAX, () => resolve(false));
-      void ask(peer, QUERY_KIND.leads, encodeReach(id)).then((answer) => {
-        limit.stop();
-        resolve(typeof answer !== 'string');
-      });
-    });
+    if (peer?.reachable() !== true) return false;
+    const answer = await within(this.#around.world.timers, REACH_MS_MAX, ask(peer, QUERY_KIND.leads, encodeReach(id)));
+    return typeof answer !== 'string';
   }
 }
 

@@ -3,7 +3,6 @@
  * the number of the "in" that this ends. So whatever comes late, or twice, changes nothing. Pure.
  */
 import type { NodeId } from '../../ring/ring.js';
-import type { FieldReader, FieldWriter } from '../../wire/byte-fields.js';
 
 export interface Standing {
   readonly node: NodeId;
@@ -20,8 +19,6 @@ export type Said = Partial<Standing> & Pick<Standing, 'node'>;
 
 /** What is known of a node of which nothing was said. */
 const UNKNOWN = { in: 0, out: 0, whole: 0 };
-
-const NODE_ID_BYTES = 20;
 
 export class Standings {
   readonly #byNode = new Map<NodeId, Standing>();
@@ -65,21 +62,8 @@ export class Standings {
     return isOfIn ? 'who is in' : 'who is whole';
   }
 
-  /** Writes `count u32 | count × (node 20, in u64, out u64, whole u64)`: what has changed since the news with the number `after`, or all. */
-  write(writer: FieldWriter, after = 0): FieldWriter {
-    const changed = [...this.#byNode.values()].filter(({ node }) => (this.#changedAt.get(node) ?? 0) > after);
-    writer.u32(changed.length);
-    for (const { node, in: last, out, whole } of changed) writer.hex(node, NODE_ID_BYTES).u64(last).u64(out).u64(whole);
-    return writer;
+  /** What has changed since the news with the number `after`. */
+  changedSince(after: number): Standing[] {
+    return [...this.#byNode.values()].filter(({ node }) => (this.#changedAt.get(node) ?? 0) > after);
   }
-}
-
-/** Reads what `Standings.write` has written. Throws `MalformedFields`. */
-export function readStandings(reader: FieldReader): Standing[] {
-  const standings: Standing[] = [];
-  for (let left = reader.u32(); left > 0; left--) {
-    const node = reader.hex(NODE_ID_BYTES) as NodeId;
-    standings.push({ node, in: reader.u64(), out: reader.u64(), whole: reader.u64() });
-  }
-  return standings;
 }

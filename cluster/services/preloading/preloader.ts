@@ -13,7 +13,7 @@ import { hideUnder, keyHeld } from '../../collections/key-held.js';
 import type { LargeCollections } from '../../collections/large-collections.js';
 import { OPEN_IDLE_MS } from '../../collections/limits.js';
 import type { ManyRows } from '../../collections/many-rows.js';
-import { encodeQuestion } from '../../collections/summary-message.js';
+import { collectionQuery } from '../../collections/summary-message.js';
 import type { Failure } from '../../failure.js';
 import type { Store } from '../../ports/store.js';
 import { StoreError } from '../../ports/store.js';
@@ -25,6 +25,7 @@ import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { ObjectBytes } from '../../version/codec.js';
 import { LARGE } from '../../version/kinds.js';
+import { encode } from '../../wire/codecs.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import {
   AHEAD_PAUSE_MS,
@@ -335,7 +336,7 @@ export class Preloader implements Preloading {
     if (isFilling || nowMs - (idleSinceMs ?? nowMs) > OPEN_IDLE_MS || !isLeader(node, address)) return;
     const { targets, n, receivers } = placementOf(node, address);
     const next = targets.slice(0, n).find(({ peer }) => peer?.reachable() === true);
-    const question = encodeQuestion({ kind: 'ahead', owner: address }, node.routes.partitionCount);
+    const question = encode(collectionQuery(node.routes.partitionCount), { kind: 'ahead', owner: address });
     for (const target of [next, ...targets.slice(n, n + receivers)]) {
       if (target?.peer?.reachable() === true) void ask(target.peer, QUERY_KIND.collection, question);
     }

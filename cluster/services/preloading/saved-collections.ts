@@ -8,6 +8,8 @@
  *   kind `packed`:  the place of the collection in that list as its partition, the number of a piece as its key: `PackedElements.pieces`
  * ```
  */
+
+import { pagesOf } from '../../background/store-pages.js';
 import type { Summary } from '../../census/tally.js';
 import { type PackedElements, PIECES_FORMAT } from '../../packed/packed-elements.js';
 import type { Clock } from '../../ports/clock.js';
@@ -102,18 +104,9 @@ export async function readPieces(store: Store, saved: SavedCollection, packed: P
 /** The list goes first, so that it never names pieces of a later stop. */
 export async function removeAll(store: Store): Promise<void> {
   await writeRows(store, [{ key: LIST_KEY, value: undefined }], false);
-  const { from, to } = kindRange(STORAGE_KIND.packed);
-  const scan = store.scan(from, to);
-  try {
-    for (let rows = await scan.next(REMOVED_AT_ONCE); rows.length > 0; rows = await scan.next(REMOVED_AT_ONCE)) {
-      await writeRows(
-        store,
-        rows.map(({ key }) => ({ key, value: undefined })),
-        false,
-      );
-    }
-  } finally {
-    await scan.close();
+  for await (const rows of pagesOf(store, kindRange(STORAGE_KIND.packed), REMOVED_AT_ONCE)) {
+    const deletions = rows.map(({ key }) => ({ key, value: undefined }));
+    if (rows.length > 0) await writeRows(store, deletions, false);
   }
 }
 

@@ -32,10 +32,10 @@ async function open() {
   const scripted = await ScriptedNode.open();
   const { core, membership, node: quorum, peers } = scripted;
   const { large, strict } = core;
-  const { table, longAnswers } = core.routing;
+  const { table } = core.routing;
   const reader = new KeyReader(quorum, large, () => true);
   const grants = new Grants({ quorum, table, large, strict, reader }, new FakePeers(peers), membership.self.id);
-  const client = new LockClient(quorum, grants, longAnswers, membership.self.id);
+  const client = new LockClient(quorum, grants, membership.self.id);
   const answerReads = (): Promise<void> => {
     for (const peer of peers) peer.replySameToReads();
     return scripted.advance(0);

@@ -1,23 +1,14 @@
 import test from 'ava';
 import { decodeTaken, encodeTaken } from '../../../cluster/compat/lock-messages.js';
-import {
-  decodeClock,
-  decodeNamed,
-  decodeRange,
-  decodeRowsQuestion,
-  encodeClock,
-  encodeNamed,
-  encodeRange,
-  encodeRowsQuestion,
-  type RowsQuestion,
-} from '../../../cluster/compat/rows-message.js';
+import { NAMED_ROWS, RANGE_ROWS, ROWS_CLOCK, type RowsQuery, rowsQuery } from '../../../cluster/compat/rows-message.js';
 import { Address } from '../../../cluster/ring/address.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import type { ActorId } from '../../../cluster/version/actor.js';
 import { encodeObject } from '../../../cluster/version/codec.js';
 import { MalformedFields } from '../../../cluster/wire/byte-fields.js';
+import { decode, encode } from '../../../cluster/wire/codecs.js';
 
-const PARTITIONS = 16;
+const QUERY = rowsQuery(16);
 const owner = new Address(1 as Partition, 2, 'k');
 const OWNER = '02 0004 010000006b';
 const summary = { count: 3, sum: 4 };
@@ -29,7 +20,7 @@ const OBJECT = `${object.length.toString(16)}000000 ${object.toString('hex')}`;
 
 const bytesOf = (hex: string): Buffer => Buffer.from(hex.replaceAll(' ', ''), 'hex');
 
-const QUESTIONS: readonly (readonly [RowsQuestion, string])[] = [
+const QUESTIONS: readonly (readonly [RowsQuery, string])[] = [
   [
     { kind: 'range', owner, summary, range: { from: 'a', to: 'b', isBack: true, isShown: false, most: 9 } },
     `01 ${OWNER} ${SUMMARY} 05 0100000061 0100000062 09000000`,
@@ -45,22 +36,22 @@ const QUESTIONS: readonly (readonly [RowsQuestion, string])[] = [
 for (const [question, hex] of QUESTIONS) {
   test(`the question ${question.kind} has its bytes, and no part of them is one`, (t) => {
     const bytes = bytesOf(hex);
-    t.deepEqual(encodeRowsQuestion(question, PARTITIONS), bytes);
-    t.deepEqual(encodeRowsQuestion(decodeRowsQuestion(bytes, PARTITIONS), PARTITIONS), bytes);
+    t.deepEqual(encode(QUERY, question), bytes);
+    t.deepEqual(encode(QUERY, decode(QUERY, bytes)), bytes);
     for (let length = 0; length < bytes.length; length++) {
-      t.throws(() => decodeRowsQuestion(bytes.subarray(0, length), PARTITIONS), { instanceOf: MalformedFields });
+      t.throws(() => decode(QUERY, bytes.subarray(0, length)), { instanceOf: MalformedFields });
     }
   });
 }
 
 test('the answers have their bytes', (t) => {
   const range = { hasMore: true, rows: [{ name: 'a', object }] };
-  t.deepEqual(encodeRange(range), bytesOf(`00 01 01000000 0100000061 ${OBJECT}`));
-  t.deepEqual(decodeRange(encodeRange(range)), range);
-  t.deepEqual(encodeNamed([null, object]), bytesOf(`00 02000000 00 01 ${OBJECT}`));
-  t.deepEqual(decodeNamed(encodeNamed([null, object])), [null, object]);
-  t.deepEqual(encodeClock(clock), bytesOf(`00 11000000 01 ${dot.actor} 0500000000000000`));
-  t.deepEqual(decodeClock(encodeClock(clock)), clock);
+  t.deepEqual(encode(RANGE_ROWS, range), bytesOf(`00 01 01000000 0100000061 ${OBJECT}`));
+  t.deepEqual(decode(RANGE_ROWS, encode(RANGE_ROWS, range)), range);
+  t.deepEqual(encode(NAMED_ROWS, [undefined, object]), bytesOf(`00 02000000 00 01 ${OBJECT}`));
+  t.deepEqual(decode(NAMED_ROWS, encode(NAMED_ROWS, [undefined, object])), [undefined, object]);
+  t.deepEqual(encode(ROWS_CLOCK, clock), bytesOf(`00 11000000 01 ${dot.actor} 0500000000000000`));
+  t.deepEqual(decode(ROWS_CLOCK, encode(ROWS_CLOCK, clock)), clock);
 });
 
 test('a key is given with what its lead knows of its rows', (t) => {

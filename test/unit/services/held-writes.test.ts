@@ -1,5 +1,5 @@
 import test from 'ava';
-import { encodeSummary } from '../../../cluster/collections/summary-message.js';
+import { SUMMARY } from '../../../cluster/collections/summary-message.js';
 import { BUFFER } from '../../../cluster/replica/replica.js';
 import { slotOf } from '../../../cluster/ring/slots.js';
 import { LastWrites } from '../../../cluster/routing/last-writes.js';
@@ -9,6 +9,7 @@ import type { ActorId } from '../../../cluster/version/actor.js';
 import { encodeObject } from '../../../cluster/version/codec.js';
 import { LARGE } from '../../../cluster/version/kinds.js';
 import { encodeHead } from '../../../cluster/version/large-collection.js';
+import { encode } from '../../../cluster/wire/codecs.js';
 import { addressAt } from '../address-at.js';
 import { partitionOfSlot, ScriptedNode, SLOT_OF_OWN } from '../scripted-node.js';
 
@@ -94,14 +95,15 @@ test('others hold a large collection once they have the same elements as its lea
   await scripted.advance(1);
   for (const { gets } of peers) gets[0]?.replySame();
   await scripted.advance(1);
-  peers[0]?.queries[0]?.reply(encodeSummary(own));
-  peers[1]?.queries[0]?.reply(encodeSummary({ count: 0, sum: 0 }));
+  peers[0]?.queries[0]?.reply(encode(SUMMARY, own));
+  peers[1]?.queries[0]?.reply(encode(SUMMARY, { count: 0, sum: 0 }));
   await scripted.advance(1);
   t.is(ended.count, undefined);
   await scripted.advance(1_000);
   for (const { gets } of peers) if (gets.at(-1)?.isAnswered === false) gets.at(-1)?.replySame();
   await scripted.advance(1);
-  for (const { queries } of peers) if (queries.at(-1)?.isAnswered === false) queries.at(-1)?.reply(encodeSummary(own));
+  for (const { queries } of peers)
+    if (queries.at(-1)?.isAnswered === false) queries.at(-1)?.reply(encode(SUMMARY, own));
   await scripted.advance(1);
   t.is(ended.count, 3);
 });

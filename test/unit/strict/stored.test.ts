@@ -5,9 +5,10 @@ import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { STORAGE_KIND, storageKey } from '../../../cluster/storage/layout.js';
 import { loadStrictRows } from '../../../cluster/strict/disk.js';
-import { decode, encode, questionsOf } from '../../../cluster/strict/questions.js';
+import { questionsOf } from '../../../cluster/strict/questions.js';
 import { strictPlace } from '../../../cluster/strict/terms.js';
 import { MalformedFields } from '../../../cluster/wire/byte-fields.js';
+import { decode, encode } from '../../../cluster/wire/codecs.js';
 import { KeptLog } from '../storage/manual-world.js';
 
 const { kept } = questionsOf(8);

@@ -1,8 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { readStandings, type Standing, Standings } from '../../../../cluster/quorum/eligibility/standings.js';
+import { type Standing, Standings } from '../../../../cluster/quorum/eligibility/standings.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
-import { FieldReader, FieldWriter } from '../../../../cluster/wire/byte-fields.js';
 
 const NODES = ['a', 'b', 'c'].map((digit) => digit.repeat(40) as NodeId);
 const NUMBER = fc.nat({ max: 5 });
@@ -78,8 +77,7 @@ test('another node reads what was written', (t) => {
   fc.assert(
     fc.property(SAYINGS, (sayings) => {
       const standings = after(sayings);
-      const bytes = standings.write(new FieldWriter()).finish();
-      t.deepEqual(known(after(readStandings(new FieldReader(bytes)))), known(standings));
+      t.deepEqual(known(after(standings.changedSince(0))), known(standings));
     }),
   );
 });

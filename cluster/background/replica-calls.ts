@@ -1,0 +1,28 @@
+/** Reads and merges at the local replica, as promises. None rejects. */
+import { type Durability, type Replica, STORED } from '../replica/replica.js';
+import type { Address } from '../ring/address.js';
+import type { ObjectBytes } from '../version/codec.js';
+
+/** What this node holds of a key, from memory or from the store. The note may follow the object. */
+export function readHeld(replica: Replica, address: Address): Promise<ObjectBytes | null | 'unreadable'> {
+  const known = replica.peek(address);
+  if (known !== undefined) return Promise.resolve(known);
+  return new Promise((resolve) => {
+    replica.load(address, {
+      loaded: (failure, object) => resolve(failure === undefined ? (object ?? null) : 'unreadable'),
+    });
+  });
+}
+
+/** Resolves to whether the replica has stored the object. */
+export function mergeRow(
+  replica: Pick<Replica, 'merge'>,
+  address: Address,
+  object: Buffer,
+  durability: Durability,
+): Promise<boolean> {
+  return new Promise((resolve) => {
+    const stored = (failure: unknown): void => resolve(failure === undefined);
+    if (replica.merge(address, object, durability, { stored }) === STORED) resolve(true);
+  });
+}
