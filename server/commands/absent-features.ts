@@ -2,27 +2,19 @@
  * Commands about what is not there: modules, fail-over, and the insides of Redis. They answer like a Redis without any.
  */
 
-import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from './command.js';
+import { always, type CommandRow, runSubcommand } from './command.js';
+import { fail } from './command-error.js';
 import { HELP_ROW } from './subcommand-help.js';
 
 function refusing(name: string, summary: string, error: string): CommandRow {
-  return { name, summary: `Always refused: ${summary}`, run: ({ server, slot }) => refuse(server, slot, error) };
-}
-
-/** A command that writes a fixed reply. */
-function telling(name: string, summary: string, write: (out: Call['slot']['out']) => void): CommandRow {
-  const run: Handler = ({ slot }) => {
-    write(slot.out);
-    slot.complete();
-  };
-  return { name, summary, run };
+  return { name, summary: `Always refused: ${summary}`, run: () => fail(error) };
 }
 
 const NO_MODULES =
   'ERR MODULE command not allowed. If the enable-module-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.';
 
 const modules: readonly CommandRow[] = [
-  telling('list', 'Tells the modules, of which there are none', (out) => out.array(0)),
+  { name: 'list', summary: 'Tells the modules, of which there are none', run: always([]) },
   refusing('load', 'there are no modules', NO_MODULES),
   refusing('loadex', 'there are no modules', NO_MODULES),
   refusing('unload', 'there are no modules', NO_MODULES),

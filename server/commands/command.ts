@@ -89,6 +89,11 @@ export function finish({ server, slot }: Call, result: Reply | CommandError): vo
   else respond(slot, result);
 }
 
+/** The handler of a command that always has the same reply. */
+export function always(reply: Reply): Handler {
+  return ({ slot }) => respond(slot, reply);
+}
+
 /** The handler of a container. It never runs, because `dispatch` runs the subcommands. */
 export const runSubcommand: Handler = () => {
   throw new Error('a container was run without its subcommand');

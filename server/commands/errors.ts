@@ -4,7 +4,7 @@ import type { ReplySlot } from '../net/reply-line.js';
 import type { Server } from '../server.js';
 import { type Call, finish, refuse } from './command.js';
 import { CommandError, caught } from './command-error.js';
-import type { Reply } from './reply.js';
+import { OK, type Reply, respond } from './reply.js';
 
 /**
  * The error that a client gets for a failure of the cluster. It always has the counts of replicas. Client libraries send a command again after
@@ -51,16 +51,8 @@ export function respondWith(call: Call, failure: Failure | undefined, reply: () 
 }
 
 /** Answers once all nodes that can be reached were told of a change. The client's later requests wait for that. */
-export function answerOnceTold(
-  { server, connection, slot }: Call,
-  told: Promise<Failure | undefined> | undefined,
-  writeReply: () => void,
-): void {
-  const answer = (failure: Failure | undefined): void => {
-    if (refusesFailure(server, slot, failure)) return;
-    writeReply();
-    slot.complete();
-  };
-  if (told === undefined) answer(undefined);
-  else connection.requests.runAlone(slot, () => void told.then(answer));
+export function answerOnceTold(call: Call, told: Promise<Failure | undefined> | undefined, reply: Reply = OK): void {
+  const { connection, slot } = call;
+  if (told === undefined) respond(slot, reply);
+  else connection.requests.runAlone(slot, () => void told.then((failure) => respondWith(call, failure, () => reply)));
 }

@@ -21,7 +21,6 @@ import { type Call, type CommandRow, type Handler, refuse } from './command.js';
 import { refusesFailure } from './errors.js';
 
 const ERROR = 45; // -
-const KEPT_ARGUMENTS_MAX = 64;
 
 /** A row without its handler. */
 interface KeyRow<T> extends Omit<CommandRow, 'run'> {
@@ -120,16 +119,5 @@ function look(called: NamedFunction, isShared: boolean): Handler {
       const answer = request.run(OneRow.open(called.type, held, NO_DOTS), context);
       reply(server, slot, undefined, Buffer.isBuffer(answer) ? answer : workNow(answer));
     });
-  };
-}
-
-/** Wraps a parser that both `check` and `run` call, so that a command that runs at once is parsed only once. */
-export function parsingOnce<T>(parse: (args: readonly Buffer[]) => T): (args: readonly Buffer[]) => T {
-  let last: { readonly args: readonly Buffer[]; readonly parsed: T } | undefined;
-  return (args) => {
-    const parsed = last?.args === args ? last.parsed : parse(args);
-    // A request that runs elsewhere stays here until the next one, so it must be small.
-    last = last?.args === args || args.length > KEPT_ARGUMENTS_MAX ? undefined : { args, parsed };
-    return parsed;
   };
 }

@@ -4,24 +4,49 @@ import type { ReplySlot } from '../net/reply-line.js';
 import type { ReplyBuffer } from '../resp/reply-buffer.js';
 
 /**
- * Numbers are integers, strings and buffers are bulk strings, `undefined` is null, and a plain object is a map. A function writes any other
+ * Numbers are integers, strings and buffers are bulk strings, `undefined` is null, and an object or a `Map` is a map. A function writes any other
  * reply itself.
  */
 export type Reply =
   | number
   | bigint
+  | boolean
   | string
   | Buffer
   | undefined
   | readonly Reply[]
-  | { readonly [field: string]: Reply }
+  | Fields
+  | Map<Reply, Reply>
   | ((out: ReplyBuffer) => void);
+
+export type Fields = { readonly [name: string]: Reply };
 
 export const OK: Reply = (out) => out.ok();
 export const NULL_ARRAY: Reply = (out) => out.nullArray();
 
 export function simple(text: string): Reply {
   return (out) => out.simple(text);
+}
+
+/** A bulk string with one byte for each character. */
+export function binary(text: string): Buffer {
+  return Buffer.from(text, 'latin1');
+}
+
+/** Text for people. */
+export function verbatim(text: string): Reply {
+  return (out) => out.verbatim('txt', text);
+}
+
+export function double(value: number): Reply {
+  return (out) => out.double(value);
+}
+
+export function setOf(items: readonly Reply[]): Reply {
+  return (out) => {
+    out.set(items.length);
+    for (const item of items) writeReply(out, item);
+  };
 }
 
 /** A reply that is encoded already. */
@@ -33,13 +58,14 @@ export function writeReply(out: ReplyBuffer, reply: Reply): void {
   if (typeof reply === 'function') reply(out);
   else if (typeof reply === 'number' || typeof reply === 'bigint') out.integer(reply);
   else if (typeof reply === 'string') out.bulkText(reply);
+  else if (typeof reply === 'boolean') out.boolean(reply);
   else if (reply === undefined) out.nullBulk();
   else if (Buffer.isBuffer(reply)) out.bulk(reply);
   else if (Array.isArray(reply)) {
     out.array(reply.length);
     for (const item of reply) writeReply(out, item);
   } else {
-    const fields = Object.entries(reply);
+    const fields = reply instanceof Map ? [...reply] : Object.entries(reply);
     out.map(fields.length);
     for (const item of fields.flat()) writeReply(out, item);
   }

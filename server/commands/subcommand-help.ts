@@ -1,5 +1,6 @@
 import type { ArgumentRow } from '../catalogue/described-command.js';
 import type { CommandRow, Handler } from './command.js';
+import { respond, simple } from './reply.js';
 
 /** Redis cuts quoted text at this length. */
 const QUOTED_CHARS_MAX = 128;
@@ -17,10 +18,8 @@ const help: Handler = ({ server, args, slot }) => {
     [row.name.toUpperCase(), ...(row.arguments ?? []).map(usage)].join(' '),
     `    ${row.summary}.`,
   ]);
-  slot.out.array(1 + lines.length);
-  slot.out.simple(`${container?.row.name.toUpperCase()} <subcommand> [<arg> ...]. Subcommands are:`);
-  for (const line of lines) slot.out.simple(line);
-  slot.complete();
+  const title = `${container?.row.name.toUpperCase()} <subcommand> [<arg> ...]. Subcommands are:`;
+  respond(slot, [title, ...lines].map(simple));
 };
 
 /** How an argument is written: `[COUNT <count>]`. */

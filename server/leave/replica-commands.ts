@@ -1,7 +1,8 @@
 /** `REPLCONF`, `SYNC` and `PSYNC`: `redis-cli --rdb` gets a dump file of the whole cluster, and a replica of Redis what changes behind it. */
 import { keyword } from '../commands/arguments/words.js';
-import { type Call, type CommandRow, refuse } from '../commands/command.js';
-import { SYNTAX_ERROR } from '../commands/command-error.js';
+import type { Call, CommandRow } from '../commands/command.js';
+import { fail, SYNTAX_ERROR } from '../commands/command-error.js';
+import { OK, respond } from '../commands/reply.js';
 import type { FileContent } from '../dump-files/export-keys.js';
 import type { ClientConnection } from '../net/connection.js';
 import type { Server } from '../server.js';
@@ -45,8 +46,8 @@ function traitsOf(connection: ClientConnection): ReplicaTraits {
   return known;
 }
 
-function replconf({ server, connection, args, slot }: Call) {
-  if (args.length % 2 === 0) return refuse(server, slot, SYNTAX_ERROR);
+function replconf({ connection, args, slot }: Call) {
+  if (args.length % 2 === 0) fail(SYNTAX_ERROR);
   const known = traitsOf(connection);
   for (let at = 1; at < args.length; at += 2) {
     const word = keyword(args[at]);
@@ -65,16 +66,14 @@ function replconf({ server, connection, args, slot }: Call) {
     else if (word === 'RDB-FILTER-ONLY') {
       const parts = value.split(' ').filter((part) => part !== '');
       const other = parts.find((part) => part.toLowerCase() !== 'functions');
-      if (other !== undefined)
-        return refuse(server, slot, `ERR Unsupported rdb-filter-only option: ${other}`, 'latin1');
+      if (other !== undefined) fail(`ERR Unsupported rdb-filter-only option: ${other}`, 'latin1');
       known.content = { libraries: parts.length > 0, keys: false };
     } else if (word !== 'IP-ADDRESS') {
       const name = args[at]?.toString('latin1') ?? '';
-      return refuse(server, slot, `ERR Unrecognized REPLCONF option: ${name}`, 'latin1');
+      fail(`ERR Unrecognized REPLCONF option: ${name}`, 'latin1');
     }
   }
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
 function fieldTtlsOf({ version, isRedis8 }: ReplicaTraits): ReplicaKind['fieldTtls'] {

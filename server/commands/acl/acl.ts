@@ -6,13 +6,14 @@ import { randomBytes } from 'node:crypto';
 import { UNKNOWN_BYTES_MAX } from '../../acl/limits.js';
 import { denialOf } from '../../acl/permission.js';
 import { CATEGORIES, isCategory } from '../../catalogue/categories.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
-import { type Call, type CommandRow, refuse, runSubcommand } from '../command.js';
-import { NOT_AN_INTEGER, wrongArity } from '../command-error.js';
+import { allFrom } from '../arguments/secret-arguments.js';
+import { integerOf, keyword } from '../arguments/words.js';
+import { type Call, type CommandRow, runSubcommand } from '../command.js';
+import { fail, wrongArity } from '../command-error.js';
 import { answerOnceTold } from '../errors.js';
-import { writeLogEntry, writeText, writeUser } from './acl-replies.js';
-import { aclRows } from './acl-rows.js';
+import { binary, OK, respond } from '../reply.js';
+import { HELP_ROW, subcommandFault } from '../subcommand-help.js';
+import { logEntryReply, userReply } from './acl-replies.js';
 
 const NO_FILE =
   'ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration.';
@@ -27,181 +28,173 @@ function textOf(argument: Buffer | undefined): string {
   return argument === undefined ? '' : argument.toString('latin1');
 }
 
-/** The error for too many arguments of a subcommand whose arity has no upper bound. */
-function misused(args: readonly Buffer[]): string {
-  return `ERR unknown subcommand or wrong number of arguments for '${textOf(args[1])}'. Try ACL HELP.`;
-}
-
 function whoAmI({ connection, slot }: Call) {
-  writeText(slot.out, connection.login.user.name);
-  slot.complete();
+  respond(slot, binary(connection.login.user.name));
 }
 
 function users({ server, slot }: Call) {
-  writeTexts(
-    slot.out,
-    server.access.users.all().map(({ name }) => name),
-  );
-  slot.complete();
+  const names = server.access.users.all().map(({ name }) => name);
+  respond(slot, names.map(binary));
 }
 
 function list({ server, slot }: Call) {
-  writeTexts(
-    slot.out,
-    server.access.users.all().map((user) => `user ${user.name} ${user.describe()}`),
-  );
-  slot.complete();
-}
-
-function writeTexts(out: ReplyBuffer, texts: readonly string[]): void {
-  out.array(texts.length);
-  for (const text of texts) writeText(out, text);
+  const lines = server.access.users.all().map((user) => `user ${user.name} ${user.describe()}`);
+  respond(slot, lines.map(binary));
 }
 
 function getUser({ server, args, slot }: Call) {
   const user = server.access.users.find(textOf(args[2]));
-  if (user === undefined) slot.out.nullBulk();
-  else writeUser(slot.out, user);
-  slot.complete();
+  respond(slot, user && userReply(user));
 }
 
 function setUser(call: Call) {
   // The rules are applied in one piece, and each key pattern is compared with all before it.
-  const { server, connection, args, slot } = call;
+  const { server, connection, args } = call;
   const [name = '', ...rules] = args.slice(2).map(textOf);
   const refusal = server.access.setUser(name, rules, connection);
-  if (refusal !== undefined) return refuse(server, slot, `ERR ${refusal}`, 'latin1');
-  answerOnceTold(call, server.access.tell([name]), () => slot.out.ok());
+  if (refusal !== undefined) fail(`ERR ${refusal}`, 'latin1');
+  answerOnceTold(call, server.access.tell([name]));
 }
 
 function deleteUsers(call: Call) {
-  const { server, connection, args, slot } = call;
+  const { server, connection, args } = call;
   const names = args.slice(2).map(textOf);
-  if (names.includes(server.access.users.default.name)) {
-    return refuse(server, slot, "ERR The 'default' user cannot be removed");
-  }
+  if (names.includes(server.access.users.default.name)) fail("ERR The 'default' user cannot be removed");
   // Other nodes may have a user whom this one does not know. All remember the name.
   const told = names.filter((name) => server.access.users.find(name) !== undefined || name.length <= UNKNOWN_BYTES_MAX);
   const count = server.access.deleteUsers(names, connection);
-  answerOnceTold(call, server.access.tell(told), () => slot.out.integer(count));
+  answerOnceTold(call, server.access.tell(told), count);
 }
 
 function categories({ server, args, slot }: Call) {
-  if (args.length > 3) return refuse(server, slot, misused(args), 'latin1');
-  if (args[2] === undefined) {
-    writeTexts(slot.out, CATEGORIES);
-    return slot.complete();
-  }
+  if (args.length > 3) fail(subcommandFault(args), 'latin1');
+  if (args[2] === undefined) return respond(slot, CATEGORIES);
   const category = textOf(args[2]).toLowerCase();
-  if (!isCategory(category)) return refuse(server, slot, `ERR Unknown category '${textOf(args[2])}'`, 'latin1');
+  if (!isCategory(category)) fail(`ERR Unknown category '${textOf(args[2])}'`, 'latin1');
   const commands = server.access.users.catalogue.all.filter(
     (command) => command.isOwn && command.categories.has(category),
   );
-  writeTexts(
-    slot.out,
-    commands.map(({ fullName }) => fullName),
-  );
-  slot.complete();
+  const names = commands.map(({ fullName }) => fullName);
+  respond(slot, names);
 }
 
 function log({ server, args, slot }: Call) {
-  if (args.length > 3) return refuse(server, slot, misused(args), 'latin1');
-  let count = LOG_ENTRIES_SHOWN;
-  if (args[2] !== undefined) {
-    if (keyword(args[2]) === 'RESET') {
-      server.access.log.reset();
-      slot.out.ok();
-      return slot.complete();
-    }
-    const given = parseInt64(args[2]);
-    if (given === undefined) return refuse(server, slot, NOT_AN_INTEGER);
-    count = given < 0n ? 0n : given;
+  if (args.length > 3) fail(subcommandFault(args), 'latin1');
+  if (keyword(args[2]) === 'RESET') {
+    server.access.log.reset();
+    return respond(slot, OK);
   }
-  const { entries } = server.access.log;
-  const shown = count < BigInt(entries.length) ? entries.slice(0, Number(count)) : entries;
+  const count = Math.max(0, Number(args[2] === undefined ? LOG_ENTRIES_SHOWN : integerOf(args[2])));
   const nowMs = server.clock.nowMs();
-  slot.out.array(shown.length);
-  for (const entry of shown) writeLogEntry(slot.out, entry, nowMs);
-  slot.complete();
+  const entries = server.access.log.entries.slice(0, count).map((entry) => logEntryReply(entry, nowMs));
+  respond(slot, entries);
 }
 
-function generatePassword({ server, args, slot }: Call) {
-  if (args.length > 3) return refuse(server, slot, misused(args), 'latin1');
-  const bits = args[2] === undefined ? PASSWORD_BITS : parseInt64(args[2]);
-  if (bits === undefined) return refuse(server, slot, NOT_AN_INTEGER);
-  if (bits <= 0n || bits > PASSWORD_BITS_MAX) return refuse(server, slot, BITS_REFUSED);
+function generatePassword({ args, slot }: Call) {
+  if (args.length > 3) fail(subcommandFault(args), 'latin1');
+  const bits = args[2] === undefined ? PASSWORD_BITS : integerOf(args[2]);
+  if (bits <= 0n || bits > PASSWORD_BITS_MAX) fail(BITS_REFUSED);
   const digits = Math.ceil(Number(bits) / BITS_PER_DIGIT);
-  slot.out.bulkText(randomBytes(digits).toString('hex').slice(0, digits));
-  slot.complete();
+  respond(slot, randomBytes(digits).toString('hex').slice(0, digits));
 }
 
 function load(call: Call) {
-  const { server, connection, slot } = call;
-  if (server.config.aclfile === '') return refuse(server, slot, NO_FILE);
+  const { server, connection } = call;
+  if (server.config.aclfile === '') fail(NO_FILE);
   const fault = server.access.reload(connection);
-  if (fault !== undefined) return refuse(server, slot, `ERR ${fault}`, 'latin1');
+  if (fault !== undefined) fail(`ERR ${fault}`, 'latin1');
   const names = server.access.users.all().map(({ name }) => name);
-  answerOnceTold(call, server.access.tell(names, true), () => slot.out.ok());
+  answerOnceTold(call, server.access.tell(names, true));
   server.access.configured();
 }
 
 function save({ server, slot }: Call) {
-  if (server.config.aclfile === '') return refuse(server, slot, NO_FILE);
+  if (server.config.aclfile === '') fail(NO_FILE);
   try {
     server.access.users.save();
   } catch (error) {
     server.log.error({ reason: String(error), path: server.config.aclfile }, 'the ACL file could not be written');
-    return refuse(server, slot, NOT_SAVED);
+    fail(NOT_SAVED);
   }
   server.access.configured();
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
 /** Tells whether a user may run a request. Commands that only Redis has count as unknown. */
 function dryRun({ server, args, slot }: Call) {
   const user = server.access.users.find(textOf(args[2]));
-  if (user === undefined) return refuse(server, slot, `ERR User '${textOf(args[2])}' not found`, 'latin1');
+  if (user === undefined) fail(`ERR User '${textOf(args[2])}' not found`, 'latin1');
   const request = args.slice(3);
   const [name = Buffer.alloc(0), subcommandName] = request;
   let command = server.commands.find(name);
   if (command?.subcommands !== undefined && subcommandName !== undefined) {
     command = command.subcommands.find(subcommandName);
   }
-  if (command === undefined) return refuse(server, slot, `ERR Command '${textOf(name)}' not found`, 'latin1');
-  if (!command.takes(request.length)) return refuse(server, slot, wrongArity(command.fullName));
+  if (command === undefined) fail(`ERR Command '${textOf(name)}' not found`, 'latin1');
+  if (!command.takes(request.length)) fail(wrongArity(command.fullName));
   const denial = denialOf(user, command, request);
-  if (denial === undefined) slot.out.ok();
-  else if (denial.kind === 'command') {
-    slot.out.bulkText(`This user has no permissions to run the '${command.fullName}' command`);
-  } else {
-    writeText(
-      slot.out,
-      `This user has no permissions to access the '${textOf(request[denial.position])}' ${denial.kind}`,
-    );
-  }
-  slot.complete();
+  if (denial === undefined) return respond(slot, OK);
+  const action =
+    denial.kind === 'command' ? `run the '${command.fullName}'` : `access the '${textOf(request[denial.position])}'`;
+  respond(slot, binary(`This user has no permissions to ${action} ${denial.kind}`));
 }
+
+const PER_USER = 'O(N) where N is the number of users';
+const PER_RULE = 'O(N) where N is the number of rules';
+
+const subcommands: readonly CommandRow[] = [
+  {
+    name: 'cat',
+    complexity: 'O(N) where N is the number of commands',
+    summary: 'Lists the categories, or the commands of this server in one',
+    run: categories,
+  },
+  {
+    name: 'deluser',
+    complexity: PER_USER,
+    summary: 'Removes users and closes their connections, on all nodes',
+    run: deleteUsers,
+  },
+  { name: 'dryrun', summary: 'Tells whether a user may run a command, without running it', run: dryRun },
+  { name: 'genpass', summary: 'Draws a password', run: generatePassword },
+  { name: 'getuser', complexity: PER_RULE, summary: 'Tells the rules of a user', run: getUser },
+  { name: 'list', complexity: PER_USER, summary: 'Tells the rules of all users', run: list },
+  {
+    name: 'load',
+    complexity: PER_USER,
+    summary: 'Reads the ACL file of this node anew, for all nodes',
+    run: load,
+  },
+  {
+    name: 'log',
+    complexity: 'O(N) where N is the number of entries shown',
+    summary: 'Tells what was denied of late on this node',
+    run: log,
+  },
+  {
+    name: 'save',
+    complexity: PER_USER,
+    summary: 'Writes the users to the ACL file of this node',
+    run: save,
+  },
+  {
+    name: 'setuser',
+    complexity: PER_RULE,
+    summary: 'Makes a user or changes its rules, on all nodes',
+    secretArguments: allFrom(2),
+    run: setUser,
+  },
+  { name: 'users', complexity: PER_USER, summary: 'Lists the users', run: users },
+  { name: 'whoami', summary: 'Tells the user of this connection', run: whoAmI },
+  HELP_ROW,
+];
 
 export const aclCommands: readonly CommandRow[] = [
   {
     name: 'acl',
     complexity: 'Depends on subcommand.',
     summary: 'About users, who may do what',
-    subcommands: aclRows({
-      whoAmI,
-      users,
-      list,
-      getUser,
-      setUser,
-      deleteUsers,
-      categories,
-      log,
-      generatePassword,
-      load,
-      save,
-      dryRun,
-    }),
+    subcommands,
     run: runSubcommand,
   },
 ];

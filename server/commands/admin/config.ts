@@ -10,9 +10,10 @@ import { readable } from '../../config/text-lines.js';
 import type { ClientConnection } from '../../net/connection.js';
 import type { Server } from '../../server.js';
 import { secretValues } from '../arguments/secret-arguments.js';
-import { type Call, type CommandRow, refuse, runSubcommand } from '../command.js';
-import { SYNTAX_ERROR } from '../command-error.js';
+import { type Call, type CommandRow, runSubcommand } from '../command.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { answerOnceTold } from '../errors.js';
+import { binary, OK, respond } from '../reply.js';
 import { HELP_ROW } from '../subcommand-help.js';
 
 function get({ server, args, slot }: Call) {
@@ -20,13 +21,8 @@ function get({ server, args, slot }: Call) {
   const names = new Map(asked.filter((text) => !isPattern(text)).map((name) => [name.toLowerCase(), name]));
   const patterns = [...new Set(asked.filter(isPattern))].map(compileGlob);
   const shown = server.settings.shown((name) => names.has(name) || patterns.some((matches) => matches(name)));
-  slot.out.map(shown.length);
-  for (const [name, value] of shown) {
-    // As in Redis, an option that was asked for by its name is shown with the letters of the question.
-    slot.out.bulkText(names.get(name) ?? name);
-    slot.out.bulk(Buffer.from(value, 'latin1'));
-  }
-  slot.complete();
+  // As in Redis, an option that was asked for by its name is shown with the letters of the question.
+  respond(slot, new Map(shown.map(([name, value]) => [names.get(name) ?? name, binary(value)])));
 }
 
 function isPattern(text: string): boolean {
@@ -34,8 +30,8 @@ function isPattern(text: string): boolean {
 }
 
 function set(call: Call) {
-  const { server, connection, args, slot } = call;
-  if (args.length % 2 !== 0) return refuse(server, slot, SYNTAX_ERROR);
+  const { server, connection, args } = call;
+  if (args.length % 2 !== 0) fail(SYNTAX_ERROR);
   const pairs: [string, string][] = [];
   for (let at = 2; at < args.length; at += 2) {
     pairs.push([args[at]?.toString('latin1') ?? '', args[at + 1]?.toString('latin1') ?? '']);
@@ -47,13 +43,13 @@ function set(call: Call) {
       reason === undefined
         ? `ERR Unknown option or number of arguments for CONFIG SET - '${name}'`
         : `ERR CONFIG SET failed (possibly related to argument '${name}') - ${reason}`;
-    return refuse(server, slot, text, 'latin1');
+    fail(text, 'latin1');
   }
   const names = new Set(pairs.map(([name]) => usualName(name.toLowerCase())));
   auditChange(server, connection, names);
   server.insight.history.marks.changed(names);
   const told = names.has('requirepass') ? server.access.tell([DEFAULT_USER]) : undefined;
-  answerOnceTold(call, told, () => slot.out.ok());
+  answerOnceTold(call, told);
 }
 
 /** Logs who has changed which options, and their new values. Secrets are hidden as in `CONFIG GET`. */
@@ -71,13 +67,12 @@ function auditChange(
 
 function resetStatistics({ server, slot }: Call) {
   server.resetStatistics();
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
 function rewrite({ server, slot }: Call) {
   const { config, access, log } = server;
-  if (config.configFile === '') return refuse(server, slot, 'ERR The server is running without a config file');
+  if (config.configFile === '') fail('ERR The server is running without a config file');
   const users = access.users.declarations();
   try {
     const content = readFileSync(config.configFile, 'latin1');
@@ -92,11 +87,10 @@ function rewrite({ server, slot }: Call) {
   } catch (error) {
     const reason = error instanceof Error ? systemReason(error) : String(error);
     log.error({ file: config.configFile, reason }, 'CONFIG REWRITE has failed');
-    return refuse(server, slot, `ERR Rewriting config file: ${reason}`);
+    fail(`ERR Rewriting config file: ${reason}`);
   }
   log.info({ file: config.configFile }, 'CONFIG REWRITE wrote the configuration file');
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
 /** `ENOENT: no such file or directory, open …` as the C library says it. */

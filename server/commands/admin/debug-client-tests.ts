@@ -6,13 +6,13 @@ import { dumpedValue } from '../../rdb/stored-value.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
-import { type Call, refuse } from '../command.js';
+import { always, type Call, refuse } from '../command.js';
 import { fail } from '../command-error.js';
 import { readWhole } from '../key-access.js';
 import { encodingOf } from '../keys/encoding.js';
 import { idleSeconds, referencesTo, shownOf } from '../keys/object.js';
 import { runDirectly } from '../program.js';
-import { simple } from '../reply.js';
+import { double, OK, type Reply, respond, setOf, simple, verbatim } from '../reply.js';
 
 /** The bytes of a payload around the value: its type, its version and its checksum. */
 const PAYLOAD_FRAME_BYTES = 11;
@@ -27,34 +27,21 @@ const DOUBLE = Number('3.141');
 const NEEDS_RESP3 = 'ERR RESP2 is not supported by this command';
 
 /** One reply of each type, with the values of Redis. */
-const PROTOCOL_REPLIES: ReadonlyMap<string, (out: ReplyBuffer) => void> = new Map([
-  ['STRING', (out: ReplyBuffer) => out.bulkText('Hello World')],
-  ['INTEGER', (out: ReplyBuffer) => out.integer(12345)],
-  ['DOUBLE', (out: ReplyBuffer) => out.double(DOUBLE)],
-  ['BIGNUM', (out: ReplyBuffer) => out.bigNumber(1234567999999999999999999999999999999n)],
-  ['NULL', (out: ReplyBuffer) => out.nullBulk()],
-  ['ARRAY', (out: ReplyBuffer) => countTo(out, () => out.array(3))],
-  ['SET', (out: ReplyBuffer) => countTo(out, () => out.set(3))],
-  ['MAP', writeMap],
-  ['ATTRIB', (out: ReplyBuffer) => writeAttribute(out)],
+const PROTOCOL_REPLIES: ReadonlyMap<string, Reply> = new Map<string, Reply>([
+  ['STRING', 'Hello World'],
+  ['INTEGER', 12345],
+  ['DOUBLE', double(DOUBLE)],
+  ['BIGNUM', (out) => out.bigNumber(1234567999999999999999999999999999999n)],
+  ['NULL', undefined],
+  ['ARRAY', [0, 1, 2]],
+  ['SET', setOf([0, 1, 2])],
+  ['MAP', new Map([0, 1, 2].map((number) => [number, number === 1]))],
+  ['ATTRIB', writeAttribute],
   ['PUSH', writePush],
-  ['VERBATIM', (out: ReplyBuffer) => out.verbatim('txt', 'This is a verbatim\nstring')],
-  ['TRUE', (out: ReplyBuffer) => out.boolean(true)],
-  ['FALSE', (out: ReplyBuffer) => out.boolean(false)],
+  ['VERBATIM', verbatim('This is a verbatim\nstring')],
+  ['TRUE', true],
+  ['FALSE', false],
 ]);
-
-function countTo(out: ReplyBuffer, open: () => void): void {
-  open();
-  for (let number = 0; number < 3; number++) out.integer(number);
-}
-
-function writeMap(out: ReplyBuffer): void {
-  out.map(3);
-  for (let number = 0; number < 3; number++) {
-    out.integer(number);
-    out.boolean(number === 1);
-  }
-}
 
 /** Writes an attribute before a reply; only RESP3 has them. */
 function writeAttribute(out: ReplyBuffer): void {
@@ -76,13 +63,11 @@ function writePush(out: ReplyBuffer): void {
 }
 
 /** `DEBUG PROTOCOL type`. */
-export function protocol({ server, args, slot }: Call) {
+export function protocol({ args, slot }: Call) {
   const type = keyword(args[2]);
-  const write = PROTOCOL_REPLIES.get(type);
-  if (write === undefined) return refuse(server, slot, PROTOCOL_REFUSED);
-  if (type === 'PUSH' && slot.out.resp === 2) return refuse(server, slot, NEEDS_RESP3);
-  write(slot.out);
-  slot.complete();
+  if (!PROTOCOL_REPLIES.has(type)) fail(PROTOCOL_REFUSED);
+  if (type === 'PUSH' && slot.out.resp === 2) fail(NEEDS_RESP3);
+  respond(slot, PROTOCOL_REPLIES.get(type));
 }
 
 /** `DEBUG ERROR text` answers with that error, which counts as any other. */
@@ -93,26 +78,19 @@ export function error({ server, args, slot }: Call) {
 /** `DEBUG LOG text`. */
 export function log({ server, args, slot }: Call) {
   server.log.warn({ text: args[2]?.toString() }, 'DEBUG LOG');
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
 /** Accepted without effect: keys expire on time anyway, and there are no cron jobs or packed lists. */
-export function accepted({ slot }: Call) {
-  slot.out.ok();
-  slot.complete();
-}
+export const accepted = always(OK);
 
 /** `DEBUG RELOAD` and `DEBUG LOADAOF` write everything to the disk. It is not read back. */
 export function reload({ server, args, slot }: Call) {
   if (!args.slice(2).every((word) => ['MERGE', 'NOFLUSH', 'NOSAVE'].includes(keyword(word)))) {
-    return refuse(server, slot, 'ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.');
+    fail('ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.');
   }
   server.node.persist().then(
-    () => {
-      slot.out.ok();
-      slot.complete();
-    },
+    () => respond(slot, OK),
     (reason: unknown) => refuse(server, slot, `ERR ${reason instanceof Error ? reason.message : String(reason)}`),
   );
 }

@@ -6,15 +6,16 @@ import type { ObjectBytes } from '../../../cluster/version/codec.js';
 import { objectLength } from '../../../cluster/version/encoded.js';
 import type { FaultInjection } from '../../faults/fault-injection.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
-import { type Call, type CommandRow, refuse } from '../command.js';
+import { always, type Call, type CommandRow, refuse } from '../command.js';
+import { fail } from '../command-error.js';
 import { failureText } from '../errors.js';
+import { OK, respond, simple } from '../reply.js';
+import { subcommandFault } from '../subcommand-help.js';
 import { accepted, error, log, object, protocol, reload } from './debug-client-tests.js';
 
 const NOT_ALLOWED =
   'ERR DEBUG command not allowed. If the enable-debug-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.';
 const LOCAL_ADDRESS = /^(?:\/|127\.|\[::1\]|\[::ffff:127\.)/;
-/** Redis cuts quoted text at this length. */
-const QUOTED_CHARS_MAX = 128;
 const FAULT_MS_MAX = 3_600_000;
 /** A hundred years. */
 const CLOCK_AHEAD_MS_MAX = 3_155_760_000_000n;
@@ -57,7 +58,7 @@ interface Subcommand {
 }
 
 const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
-  ['HELP', { words: 2, run: help }],
+  ['HELP', { words: 2, run: always(HELP_LINES.map(simple)) }],
   ['CHANGE-REPL-ID', { words: 2, run: accepted }],
   ['ERROR', { words: 3, run: error }],
   ['LOADAOF', { words: 2, run: reload }],
@@ -76,34 +77,23 @@ const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
 ]);
 
 function debug(call: Call) {
-  const { server, connection, args, slot } = call;
+  const { server, connection, args } = call;
   const { faults } = server;
   const isForLocal = server.config.enableDebugCommand === 'local';
-  if (faults === undefined || (isForLocal && !LOCAL_ADDRESS.test(connection.address))) {
-    return refuse(server, slot, NOT_ALLOWED);
-  }
+  if (faults === undefined || (isForLocal && !LOCAL_ADDRESS.test(connection.address))) fail(NOT_ALLOWED);
   const subcommand = SUBCOMMANDS.get(keyword(args[1]));
   const fits =
     subcommand !== undefined &&
     (subcommand.words < 0 ? args.length >= -subcommand.words : args.length === subcommand.words);
-  if (fits) return subcommand.run(call, faults);
-  const quoted = args[1]?.toString('latin1').slice(0, QUOTED_CHARS_MAX) ?? '';
-  const text = `ERR unknown subcommand or wrong number of arguments for '${quoted}'. Try DEBUG HELP.`;
-  refuse(server, slot, text, 'latin1');
-}
-
-function help({ slot }: Call) {
-  slot.out.array(HELP_LINES.length);
-  for (const line of HELP_LINES) slot.out.simple(line);
-  slot.complete();
+  if (!fits) fail(subcommandFault(args), 'latin1');
+  subcommand.run(call, faults);
 }
 
 /** Blocks the whole process, as in Redis. An argument that is no number counts as 0, as there. */
 function sleep({ args, slot }: Call) {
   const seconds = Number.parseFloat(args[2]?.toString('latin1') ?? '');
   if (seconds > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, seconds * MS_A_SECOND);
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
 function peerDrop({ server, args, slot }: Call, faults: FaultInjection) {
@@ -112,39 +102,36 @@ function peerDrop({ server, args, slot }: Call, faults: FaultInjection) {
   const peer = membership.members().find((member) => member.id === id && member.id !== membership.self.id);
   const direction = keyword(args[3]).toLowerCase();
   const ms = faultMs(args[4]);
-  if (peer === undefined) return refuse(server, slot, 'ERR no other node has this id');
+  if (peer === undefined) fail('ERR no other node has this id');
   if (direction !== 'in' && direction !== 'out' && direction !== 'both') {
-    return refuse(server, slot, 'ERR the direction must be in, out or both');
+    fail('ERR the direction must be in, out or both');
   }
-  if (ms === undefined) return refuse(server, slot, BAD_FAULT_MS);
+  if (ms === undefined) fail(BAD_FAULT_MS);
   server.log.warn({ node: peer.id, direction, ms }, 'DEBUG drops what passes between this node and a peer');
   faults.dropPeer(peer.id, direction, ms);
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
 function storeFail({ server, args, slot }: Call, faults: FaultInjection) {
   const direction = keyword(args[2]).toLowerCase();
   const ms = faultMs(args[3]);
   if (direction !== 'reads' && direction !== 'writes' && direction !== 'both') {
-    return refuse(server, slot, 'ERR what fails must be reads, writes or both');
+    fail('ERR what fails must be reads, writes or both');
   }
-  if (ms === undefined) return refuse(server, slot, BAD_FAULT_MS);
+  if (ms === undefined) fail(BAD_FAULT_MS);
   server.log.warn({ direction, ms }, 'DEBUG makes the store fail');
   faults.failStore(direction, ms);
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
 function clockAhead({ server, args, slot }: Call, faults: FaultInjection) {
   const ms = args[2] && parseInt64(args[2]);
   if (ms === undefined || ms < -CLOCK_AHEAD_MS_MAX || ms > CLOCK_AHEAD_MS_MAX) {
-    return refuse(server, slot, `ERR a clock is up to ${CLOCK_AHEAD_MS_MAX} milliseconds ahead or behind`);
+    fail(`ERR a clock is up to ${CLOCK_AHEAD_MS_MAX} milliseconds ahead or behind`);
   }
   server.log.warn({ ms: Number(ms) }, 'DEBUG sets the clock');
   faults.setClock(Number(ms));
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
 function faultMs(argument: Buffer | undefined): number | undefined {
@@ -168,11 +155,7 @@ function digestValue(call: Call) {
     });
   });
   Promise.all(digests).then(
-    (texts) => {
-      slot.out.array(texts.length);
-      for (const text of texts) slot.out.simple(text);
-      slot.complete();
-    },
+    (texts) => respond(slot, texts.map(simple)),
     (error: unknown) => refuse(server, slot, error instanceof Error ? error.message : String(error)),
   );
 }

@@ -1,10 +1,10 @@
 /** `HOTKEYS`, with the words of Redis 8.8. */
 import { SLOT_COUNT } from '../../../cluster/ring/slots.js';
 import { HotKeys, type HotKeysChoice } from '../../observe/hot-keys.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
-import { type Call, type CommandRow, refuse, runSubcommand } from '../command.js';
-import { SYNTAX_ERROR } from '../command-error.js';
+import { type Call, type CommandRow, runSubcommand } from '../command.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { binary, OK, type Reply, respond } from '../reply.js';
 import { HELP_ROW } from '../subcommand-help.js';
 
 const METRICS: ReadonlyMap<string, 'us' | 'bytes'> = new Map([
@@ -16,82 +16,74 @@ const COUNT_DEFAULT = 10;
 const COUNT_MAX = 64;
 const DURATION_MAX = 1_000_000;
 
-/** What a request asks for; a string is the error. */
-function choiceOf(args: readonly Buffer[]): HotKeysChoice | string {
+/** What a request asks for. */
+function choiceOf(args: readonly Buffer[]): HotKeysChoice {
   const number = (at: number): number => Number(parseInt64(args[at] ?? Buffer.alloc(0)) ?? Number.NaN);
-  if (keyword(args[2]) !== 'METRICS' || args.length === 3) return 'ERR METRICS parameter is required';
+  if (keyword(args[2]) !== 'METRICS' || args.length === 3) fail('ERR METRICS parameter is required');
   const metricCount = number(3);
-  if (!(metricCount > 0 && metricCount <= METRICS.size)) return 'ERR METRICS count must be > 0 and <= 2';
+  if (!(metricCount > 0 && metricCount <= METRICS.size)) fail('ERR METRICS count must be > 0 and <= 2');
   const words = args.slice(4, 4 + metricCount).map(keyword);
   const metrics = words.flatMap((word) => METRICS.get(word) ?? []);
-  if (words.length > 0 && metrics.length === 0) return 'ERR METRICS no valid metrics passed. Supported: CPU|NET';
-  if (metrics.length !== metricCount) return 'ERR METRICS count does not match number of metric types provided';
-  if (new Set(metrics).size < metricCount) return `ERR METRICS ${words[0]} defined more than once!`;
+  if (words.length > 0 && metrics.length === 0) fail('ERR METRICS no valid metrics passed. Supported: CPU|NET');
+  if (metrics.length !== metricCount) fail('ERR METRICS count does not match number of metric types provided');
+  if (new Set(metrics).size < metricCount) fail(`ERR METRICS ${words[0]} defined more than once!`);
   const given = { count: COUNT_DEFAULT, sample: 1, durationS: 0, slots: [] as number[] };
   for (let at = 4 + metricCount; at < args.length; at += 2) {
     const value = number(at + 1);
     switch (args[at + 1] && keyword(args[at])) {
       case 'COUNT':
-        if (!(value >= 1 && value <= COUNT_MAX)) return `ERR COUNT must be between 1 and ${COUNT_MAX}`;
+        if (!(value >= 1 && value <= COUNT_MAX)) fail(`ERR COUNT must be between 1 and ${COUNT_MAX}`);
         given.count = value;
         break;
       case 'SAMPLE':
-        if (!(value >= 1)) return 'ERR SAMPLE ratio must be positive';
+        if (!(value >= 1)) fail('ERR SAMPLE ratio must be positive');
         given.sample = value;
         break;
       case 'DURATION':
-        if (!(value >= 1 && value <= DURATION_MAX)) return `ERR DURATION must be between 1 and ${DURATION_MAX}`;
+        if (!(value >= 1 && value <= DURATION_MAX)) fail(`ERR DURATION must be between 1 and ${DURATION_MAX}`);
         given.durationS = value;
         break;
       case 'SLOTS': {
         const slots = Array.from({ length: Math.min(Math.max(value, 0), args.length) }, (_, index) => at + 2 + index);
-        if (!(value >= 1) || args.length < at + 2 + value) return 'ERR not enough slot numbers provided';
+        if (!(value >= 1) || args.length < at + 2 + value) fail('ERR not enough slot numbers provided');
         given.slots = slots.map(number).sort((a, b) => a - b);
-        if (!given.slots.every((slot) => slot >= 0 && slot < SLOT_COUNT)) return 'ERR Invalid or out of range slot';
-        if (new Set(given.slots).size < value) return 'ERR duplicate slot number';
+        if (!given.slots.every((slot) => slot >= 0 && slot < SLOT_COUNT)) fail('ERR Invalid or out of range slot');
+        if (new Set(given.slots).size < value) fail('ERR duplicate slot number');
         at += value;
         break;
       }
       default:
-        return SYNTAX_ERROR;
+        fail(SYNTAX_ERROR);
     }
   }
   return { metrics, ...given };
 }
 
 function start({ server, args, slot }: Call) {
-  if (server.hotKeys?.isOn) return refuse(server, slot, IN_PROGRESS);
+  if (server.hotKeys?.isOn) fail(IN_PROGRESS);
   const choice = choiceOf(args);
-  if (typeof choice === 'string') return refuse(server, slot, choice);
   server.hotKeys = new HotKeys(choice, server.clock, server.times);
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
 function stop({ server, slot }: Call) {
-  if (server.hotKeys?.isOn) {
-    server.hotKeys.stop();
-    slot.out.ok();
-  } else slot.out.nullBulk();
-  slot.complete();
+  if (!server.hotKeys?.isOn) return respond(slot, undefined);
+  server.hotKeys.stop();
+  respond(slot, OK);
 }
 
 function reset({ server, slot }: Call) {
-  if (server.hotKeys?.isOn) return refuse(server, slot, 'ERR hotkey tracking session in progress, stop tracking first');
+  if (server.hotKeys?.isOn) fail('ERR hotkey tracking session in progress, stop tracking first');
   server.hotKeys = undefined;
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
 function get({ server, slot }: Call) {
-  const { hotKeys } = server;
-  if (hotKeys === undefined) slot.out.nullBulk();
-  else writeReport(slot.out, hotKeys);
-  slot.complete();
+  respond(slot, server.hotKeys && [reportOf(server.hotKeys)]);
 }
 
 /** The fields in the order of Redis. Those of slots and of samples are there where some were chosen. */
-function writeReport(out: ReplyBuffer, hotKeys: HotKeys): void {
+function reportOf(hotKeys: HotKeys): Reply {
   const { choice, all, chosen, sampled } = hotKeys;
   const { metrics, slots, sample } = choice;
   const [byTime, byBytes] = [metrics.includes('us'), metrics.includes('bytes')];
@@ -111,45 +103,27 @@ function writeReport(out: ReplyBuffer, hotKeys: HotKeys): void {
     ['total-net-bytes', sampled.bytes, byBytes],
   ];
   const told = times.filter(([, , isTold]) => isTold);
-  out.array(1);
-  out.map(3 + told.length + metrics.length);
-  out.bulkText('tracking-active');
-  out.integer(hotKeys.isOn ? 1 : 0);
-  out.bulkText('sample-ratio');
-  out.integer(sample);
-  out.bulkText('selected-slots');
-  writeRanges(out, slots);
-  for (const [name, value] of told) {
-    out.bulkText(name);
-    out.integer(Math.round(value));
-  }
-  if (byTime) writeKeys(out, 'by-cpu-time-us', hotKeys.hottest('us'));
-  if (byBytes) writeKeys(out, 'by-net-bytes', hotKeys.hottest('bytes'));
+  const hottest = (metric: 'us' | 'bytes'): Reply =>
+    hotKeys.hottest(metric).flatMap(([key, sum]) => [binary(key), sum]);
+  return {
+    'tracking-active': hotKeys.isOn ? 1 : 0,
+    'sample-ratio': sample,
+    'selected-slots': rangesOf(slots),
+    ...Object.fromEntries(told.map(([name, value]) => [name, Math.round(value)])),
+    ...(byTime && { 'by-cpu-time-us': hottest('us') }),
+    ...(byBytes && { 'by-net-bytes': hottest('bytes') }),
+  };
 }
 
 /** `[first, last]` or `[only]` for each run of slots. */
-function writeRanges(out: ReplyBuffer, slots: readonly number[]): void {
+function rangesOf(slots: readonly number[]): Reply {
   const ranges: [number, number][] = slots.length === 0 ? [[0, SLOT_COUNT - 1]] : [];
   for (const slot of slots) {
     const last = ranges.at(-1);
     if (last !== undefined && last[1] === slot - 1) last[1] = slot;
     else ranges.push([slot, slot]);
   }
-  out.array(ranges.length);
-  for (const range of ranges) {
-    const ends = new Set(range);
-    out.array(ends.size);
-    for (const end of ends) out.integer(end);
-  }
-}
-
-function writeKeys(out: ReplyBuffer, name: string, keys: readonly (readonly [string, number])[]): void {
-  out.bulkText(name);
-  out.array(keys.length * 2);
-  for (const [key, amount] of keys) {
-    out.bulk(Buffer.from(key, 'latin1'));
-    out.integer(amount);
-  }
+  return ranges.map((range) => [...new Set(range)]);
 }
 
 const subcommands: readonly CommandRow[] = [

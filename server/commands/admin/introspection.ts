@@ -2,54 +2,39 @@ import type { Command } from '../../catalogue/command-table.js';
 import { keyFlags, keyPositions } from '../../catalogue/described-command.js';
 import { compileGlob } from '../../catalogue/glob.js';
 import { keyword } from '../arguments/words.js';
-import { type Call, type CommandRow, refuse } from '../command.js';
-import { SYNTAX_ERROR } from '../command-error.js';
+import type { Call, CommandRow } from '../command.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { type Reply, respond } from '../reply.js';
 import { HELP_ROW } from '../subcommand-help.js';
-import { writeDocs, writeInfo, writeStatuses } from './command-replies.js';
+import { docsReply, infoReply, statuses } from './command-replies.js';
 
 function all({ server, slot }: Call) {
-  const commands = server.commands.all;
-  slot.out.array(commands.length);
-  for (const command of commands) writeInfo(slot.out, command);
-  slot.complete();
+  respond(slot, server.commands.all.map(infoReply));
 }
 
 function info(call: Call) {
   const { server, args, slot } = call;
   if (args.length === 2) return all(call);
-  slot.out.array(args.length - 2);
-  for (const name of args.slice(2)) {
-    const command = server.commands.findFull(name.toString('latin1'));
-    // A null string to RESP2, as in Redis 7.0.
-    if (command === undefined) slot.out.nullBulk();
-    else writeInfo(slot.out, command);
-  }
-  slot.complete();
+  const named = args.slice(2).map((name) => server.commands.findFull(name.toString('latin1')));
+  // An unknown command is a null string in RESP2, as in Redis 7.0.
+  const infos = named.map((command) => command && infoReply(command));
+  respond(slot, infos);
 }
 
 function count({ server, slot }: Call) {
-  slot.out.integer(server.commands.all.length);
-  slot.complete();
+  respond(slot, server.commands.all.length);
 }
 
 function docs({ server, args, slot }: Call) {
   const named = args.slice(2).map((name) => server.commands.findFull(name.toString('latin1')));
   const commands = args.length === 2 ? server.commands.all : named.filter((command) => command !== undefined);
-  slot.out.map(commands.length);
-  for (const command of commands) {
-    slot.out.bulkText(command.fullName);
-    writeDocs(slot.out, command);
-  }
-  slot.complete();
+  respond(slot, docsReply(commands));
 }
 
 function list({ server, args, slot }: Call) {
-  const matches = listFilter(args);
-  if (matches === undefined) return refuse(server, slot, SYNTAX_ERROR);
-  const commands = [...server.commands.withSubcommands()].filter(matches);
-  slot.out.array(commands.length);
-  for (const command of commands) slot.out.bulkText(command.fullName);
-  slot.complete();
+  const matches = listFilter(args) ?? fail(SYNTAX_ERROR);
+  const names = [...server.commands.withSubcommands()].filter(matches).map(({ fullName }) => fullName);
+  respond(slot, names);
 }
 
 function listFilter(args: readonly Buffer[]): ((command: Command) => boolean) | undefined {
@@ -77,24 +62,17 @@ function getKeys({ server, args, slot }: Call, withFlags = false) {
   const subcommand = subcommandName && container?.subcommands?.find(subcommandName);
   const isUnknownSubcommand = container?.subcommands !== undefined && subcommandName !== undefined && !subcommand;
   const command = subcommand ?? container;
-  if (command === undefined || isUnknownSubcommand) return refuse(server, slot, 'ERR Invalid command specified');
+  if (command === undefined || isUnknownSubcommand) fail('ERR Invalid command specified');
   const { keys } = command.row;
-  if (keys === undefined || keys.flags[0] === 'not_key')
-    return refuse(server, slot, 'ERR The command has no key arguments');
+  if (keys === undefined || keys.flags[0] === 'not_key') fail('ERR The command has no key arguments');
   const positions = command.takes(inner.length) ? keyPositions(command.row, inner) : undefined;
-  if (positions === undefined) {
-    return refuse(server, slot, 'ERR Invalid number of arguments specified for command');
-  }
+  if (positions === undefined) fail('ERR Invalid number of arguments specified for command');
   if (positions.length === 0 && !command.row.flags.includes('no_mandatory_keys')) {
-    return refuse(server, slot, 'ERR Invalid arguments specified for command');
+    fail('ERR Invalid arguments specified for command');
   }
-  slot.out.array(positions.length);
-  for (const position of positions) {
-    if (withFlags) slot.out.array(2);
-    slot.out.bulk(inner[position] ?? Buffer.alloc(0));
-    if (withFlags) writeStatuses(slot.out, keyFlags(keys, position, inner));
-  }
-  slot.complete();
+  const keyReply = (at: number): Reply =>
+    withFlags ? [inner[at] ?? '', statuses(keyFlags(keys, at, inner))] : (inner[at] ?? '');
+  respond(slot, positions.map(keyReply));
 }
 
 const PER_COMMAND = 'O(N) where N is the number of commands';

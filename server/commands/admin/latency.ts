@@ -1,6 +1,8 @@
 import type { Command } from '../../catalogue/command-table.js';
 import { COMMAND_PREFIX } from '../../observe/latency-book.js';
-import { type Call, type CommandRow, refuse, runSubcommand } from '../command.js';
+import { type Call, type CommandRow, runSubcommand } from '../command.js';
+import { fail } from '../command-error.js';
+import { binary, respond, verbatim } from '../reply.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { latencyDoctor, latencyGraph } from './latency-report.js';
 
@@ -10,22 +12,11 @@ function histogram(call: Call) {
   const commands = [...(wanted ?? server.commands.withSubcommands())];
   const rows = commands.flatMap((command) => {
     const buckets = server.latency.known(COMMAND_PREFIX + command.fullName)?.cumulativeCounts() ?? [];
-    return buckets.length === 0 ? [] : [{ name: command.fullName, buckets }];
+    if (buckets.length === 0) return [];
+    const counts = new Map(buckets.map(({ upToUs, count }) => [upToUs, count]));
+    return [[binary(command.fullName), { calls: buckets.at(-1)?.count ?? 0, histogram_usec: counts }] as const];
   });
-  slot.out.map(rows.length);
-  for (const { name, buckets } of rows) {
-    slot.out.bulkText(name);
-    slot.out.map(2);
-    slot.out.bulkText('calls');
-    slot.out.integer(buckets[buckets.length - 1]?.count ?? 0);
-    slot.out.bulkText('histogram_usec');
-    slot.out.map(buckets.length);
-    for (const { upToUs, count } of buckets) {
-      slot.out.integer(upToUs);
-      slot.out.integer(count);
-    }
-  }
-  slot.complete();
+  respond(slot, new Map(rows));
 }
 
 /** The commands with these names. A container stands for its subcommands, as in Redis. Unknown names are left out. */
@@ -38,53 +29,34 @@ function named(names: readonly Buffer[], find: (name: string) => Command | undef
 }
 
 function latest({ server, slot }: Call) {
-  const all = server.spikes.all();
-  slot.out.array(all.length);
-  for (const { event, spikes, maxMs } of all) {
+  const rows = server.spikes.all().map(({ event, spikes, maxMs }) => {
     const last = spikes.at(-1);
-    slot.out.array(4);
-    slot.out.bulkText(event);
-    slot.out.integer(last?.atS ?? 0);
-    slot.out.integer(last?.ms ?? 0);
-    slot.out.integer(maxMs);
-  }
-  slot.complete();
+    return [event, last?.atS ?? 0, last?.ms ?? 0, maxMs];
+  });
+  respond(slot, rows);
 }
 
 function history({ server, args, slot }: Call) {
-  const spikes = server.spikes.series(eventOf(args))?.spikes ?? [];
-  slot.out.array(spikes.length);
-  for (const { atS, ms } of spikes) {
-    slot.out.array(2);
-    slot.out.integer(atS);
-    slot.out.integer(ms);
-  }
-  slot.complete();
+  const spikes = server.spikes.series(latin1(args[2]))?.spikes.map(({ atS, ms }) => [atS, ms]);
+  respond(slot, spikes ?? []);
 }
 
 function graph({ server, args, slot }: Call) {
-  const event = eventOf(args);
+  const event = latin1(args[2]);
   const series = server.spikes.series(event);
-  if (series === undefined) return refuse(server, slot, `ERR No samples available for event '${event}'`, 'latin1');
-  slot.out.verbatim('txt', latencyGraph(series, Math.trunc(server.clock.nowMs() / MS_PER_S)));
-  slot.complete();
+  if (series === undefined) fail(`ERR No samples available for event '${event}'`, 'latin1');
+  respond(slot, verbatim(latencyGraph(series, Math.trunc(server.clock.nowMs() / MS_PER_S))));
 }
 
 function doctor({ server, slot }: Call) {
-  slot.out.verbatim('txt', latencyDoctor(server.spikes.all(), server.spikes.isWatching));
-  slot.complete();
+  respond(slot, verbatim(latencyDoctor(server.spikes.all(), server.spikes.isWatching)));
 }
 
 function reset(call: Call) {
   const { server, args, slot } = call;
   const { spikes } = server;
   const events = args.length === 2 ? spikes.all().map(({ event }) => event) : args.slice(2).map(latin1);
-  slot.out.integer(events.filter((event) => spikes.forget(event)).length);
-  slot.complete();
-}
-
-function eventOf(args: readonly Buffer[]): string {
-  return latin1(args[2] ?? Buffer.alloc(0));
+  respond(slot, events.filter((event) => spikes.forget(event)).length);
 }
 
 function latin1(bytes: Buffer): string {

@@ -1,6 +1,7 @@
 import { keyword, parseInt64 } from '../arguments/words.js';
-import { type Call, type CommandRow, refuse } from '../command.js';
-import { NOT_AN_INTEGER } from '../command-error.js';
+import type { Call, CommandRow } from '../command.js';
+import { fail, NOT_AN_INTEGER } from '../command-error.js';
+import { respond, verbatim } from '../reply.js';
 import { REDIS_VERSION } from '../version.js';
 
 /**
@@ -13,16 +14,13 @@ const NUMBERS_OF_PICTURE: ReadonlyMap<bigint, number> = new Map([
 ]);
 
 /** Redis 7.0 draws only the pictures of versions 5 and 6. We check their arguments, and draw nothing. */
-function lolwut({ server, args, slot }: Call) {
+function lolwut({ args, slot }: Call) {
   if (keyword(args[1]) === 'VERSION' && args[2] !== undefined) {
     const version = parseInt64(args[2]);
     const numbers = args.slice(3, 3 + (NUMBERS_OF_PICTURE.get(version ?? 0n) ?? 0));
-    if (version === undefined || numbers.some((number) => parseInt64(number) === undefined)) {
-      return refuse(server, slot, NOT_AN_INTEGER);
-    }
+    if (version === undefined || numbers.some((number) => parseInt64(number) === undefined)) fail(NOT_AN_INTEGER);
   }
-  slot.out.verbatim('txt', `Redis ver. ${REDIS_VERSION}\n`);
-  slot.complete();
+  respond(slot, verbatim(`Redis ver. ${REDIS_VERSION}\n`));
 }
 
 export const lolwutCommands: readonly CommandRow[] = [

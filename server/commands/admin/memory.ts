@@ -1,10 +1,11 @@
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import type { Server } from '../../server.js';
 import { integerOf, keyword } from '../arguments/words.js';
-import { type Call, type CommandRow, runSubcommand } from '../command.js';
+import { always, type Call, type CommandRow, runSubcommand } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { encodingOf } from '../keys/encoding.js';
 import { describing } from '../keys/object.js';
+import { double, OK, respond, verbatim } from '../reply.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { collectionUsage } from './collection-memory.js';
 import { keyUsage, valueUsage } from './redis-memory.js';
@@ -78,18 +79,11 @@ function stats({ server, slot }: Call) {
     'fragmentation.bytes': resident - used,
   };
   const rows = Object.entries(figures);
-  slot.out.map(rows.length);
-  for (const [name, value] of rows) {
-    slot.out.bulkText(name);
-    if (NO_BYTES.test(name)) slot.out.double(value);
-    else slot.out.integer(value);
-  }
-  slot.complete();
+  respond(slot, new Map(rows.map(([name, value]) => [name, NO_BYTES.test(name) ? double(value) : value])));
 }
 
 function doctor({ server, slot }: Call) {
-  slot.out.verbatim('txt', findings(server));
-  slot.complete();
+  respond(slot, verbatim(findings(server)));
 }
 
 /** What may be wrong with the memory, for people. */
@@ -114,18 +108,14 @@ function findings(server: Server): string {
 }
 
 /** The collector runs when it needs to; nothing is kept back that could be given up by order. */
-function purge({ slot }: Call) {
-  slot.out.ok();
-  slot.complete();
-}
+const purge = always(OK);
 
 function mallocStats({ slot }: Call) {
   const heap = Object.entries(getHeapStatistics()).map(([name, value]) => `${name}: ${value}`);
   const spaces = getHeapSpaceStatistics().map(
     (space) => `${space.space_name}: used ${space.space_used_size}, size ${space.space_size}`,
   );
-  slot.out.verbatim('txt', `___ V8 ___\n${[...heap, ...spaces].join('\n')}\n`);
-  slot.complete();
+  respond(slot, verbatim(`___ V8 ___\n${[...heap, ...spaces].join('\n')}\n`));
 }
 
 const subcommands: readonly CommandRow[] = [

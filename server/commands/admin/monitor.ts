@@ -1,5 +1,6 @@
 import { behindOthers } from '../behind-others.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
+import { OK, respond } from '../reply.js';
 
 /** A second `MONITOR` on the same connection gets no reply, as in Redis. */
 function monitor({ server, connection, slot }: Call) {
@@ -8,8 +9,7 @@ function monitor({ server, connection, slot }: Call) {
     slot.isMuted = true;
     return slot.complete();
   }
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
   server.monitors.add(connection);
 }
 

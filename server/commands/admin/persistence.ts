@@ -2,17 +2,15 @@
 import type { Server } from '../../server.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
-import { SYNTAX_ERROR } from '../command-error.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { OK, respond, simple } from '../reply.js';
 
 const ALREADY_RUNNING = 'ERR Background save already in progress';
 
 function save({ server, slot }: Call) {
-  if (server.saves.isRunning) return refuse(server, slot, ALREADY_RUNNING);
+  if (server.saves.isRunning) fail(ALREADY_RUNNING);
   server.saves.save().then(
-    () => {
-      slot.out.ok();
-      slot.complete();
-    },
+    () => respond(slot, OK),
     (error: unknown) => refuse(server, slot, `ERR ${reasonOf(error)}`),
   );
 }
@@ -22,23 +20,19 @@ function saveInBackground({ server, args, slot }: Call) {
     const why = server.saves.isRunning
       ? "can't be cancelled: it only brings to the disk what is written"
       : 'is currently not in progress or scheduled';
-    return refuse(server, slot, `ERR Background saving ${why}`);
+    fail(`ERR Background saving ${why}`);
   }
-  if (args.length > 2 || (args.length === 2 && keyword(args[1]) !== 'SCHEDULE')) {
-    return refuse(server, slot, SYNTAX_ERROR);
-  }
-  if (server.saves.isRunning) return refuse(server, slot, ALREADY_RUNNING);
+  if (args.length > 2 || (args.length === 2 && keyword(args[1]) !== 'SCHEDULE')) fail(SYNTAX_ERROR);
+  if (server.saves.isRunning) fail(ALREADY_RUNNING);
   begin(server);
-  slot.out.simple('Background saving started');
-  slot.complete();
+  respond(slot, simple('Background saving started'));
 }
 
 /** There is no append-only file. This makes sure that everything is on disk, which is what clients want from it. */
 function rewriteLog({ server, slot }: Call) {
   const isBusy = server.saves.isRunning;
   if (!isBusy) begin(server);
-  slot.out.simple(`Background append only file rewriting ${isBusy ? 'scheduled' : 'started'}`);
-  slot.complete();
+  respond(slot, simple(`Background append only file rewriting ${isBusy ? 'scheduled' : 'started'}`));
 }
 
 function begin(server: Server): void {
@@ -50,8 +44,7 @@ function reasonOf(error: unknown): string {
 }
 
 function lastSave({ server, slot }: Call) {
-  slot.out.integer(server.saves.lastS);
-  slot.complete();
+  respond(slot, server.saves.lastS);
 }
 
 const PER_WRITE = 'O(N) where N is the number of writes that are not yet stored';

@@ -7,8 +7,9 @@ import { refusalText } from '../../follow/refused-keys.js';
 import type { Server } from '../../server.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from '../command-error.js';
+import { fail, NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from '../command-error.js';
 import { answerOnceTold } from '../errors.js';
+import { OK, type Reply, respond, simple } from '../reply.js';
 
 const PORT_MAX = 65_535n;
 const HAS_KEYS =
@@ -21,13 +22,13 @@ const TAKEN_OVER = 'ERR the cluster does not follow this any more';
 
 /** `REPLICAOF host port [MERGE | REPLACE]` and `REPLICAOF NO ONE`. */
 function replicaof(call: Call): void {
-  const { server, args, slot } = call;
+  const { server, args } = call;
   if (args.length === 3 && keyword(args[1]) === 'NO' && keyword(args[2]) === 'ONE') {
     warnIfOutOfSync(server);
-    answerOnceTold(call, server.following.source && server.following.end(), () => slot.out.ok());
+    answerOnceTold(call, server.following.source && server.following.end());
     return;
   }
-  begin(call, 1, server.node.membership.self.id, () => slot.out.ok());
+  begin(call, 1, server.node.membership.self.id, () => OK);
 }
 
 /** The note is deleted when following ends, so the log keeps what it said. */
@@ -41,21 +42,20 @@ function warnIfOutOfSync({ following: { source, note }, clock, log }: Server): v
 }
 
 /** What the arguments from `at` on say. `by`: the node that copies by itself. */
-function begin(call: Call, at: number, by: string | undefined, answer: () => void) {
+function begin(call: Call, at: number, by: string | undefined, reply: () => Reply) {
   const { server, args, slot, connection } = call;
   const port = args[at + 1] && parseInt64(args[at + 1]);
   const option = keyword(args[at + 2]);
   if (args.length < at + 2 || args.length > at + 3 || !['', 'MERGE', 'REPLACE'].includes(option)) {
-    return refuse(server, slot, wrongArity(slot.command?.fullName ?? 'replicaof'));
+    fail(wrongArity(slot.command?.fullName ?? 'replicaof'));
   }
-  if (port === undefined) return refuse(server, slot, NOT_AN_INTEGER);
-  if (port < 0n || port > PORT_MAX) return refuse(server, slot, 'ERR Invalid master port');
+  if (port === undefined) fail(NOT_AN_INTEGER);
+  if (port < 0n || port > PORT_MAX) fail('ERR Invalid master port');
   const { source } = server.following;
   const merges = option === '' ? source?.merges === true : option === 'MERGE';
   const next = { host: args[at].toString(), port: Number(port), merges, ...(by === undefined ? {} : { by }) };
   if (isSame(source, next) && by !== undefined) {
-    slot.out.simple('OK Already connected to specified master');
-    slot.complete();
+    respond(slot, simple('OK Already connected to specified master'));
     return;
   }
   connection.requests.runAlone(slot, () => {
@@ -65,8 +65,7 @@ function begin(call: Call, at: number, by: string | undefined, answer: () => voi
       return server.following.begin(next).then((failure) => {
         if (failure !== undefined && failure.code !== 'OutcomeUnknown')
           return refuse(server, slot, `ERR ${failure.code}`);
-        answer();
-        slot.complete();
+        respond(slot, reply());
       });
     });
   });
@@ -96,25 +95,13 @@ async function countKeys({ node, config }: Server): Promise<number> {
 }
 
 /** `role`: as a Redis that is a replica says it. */
-function role({ server, slot }: Call): void {
-  const { out } = slot;
+function role({ server, slot }: Call) {
   const { source, note } = server.following;
-  if (source === undefined) {
-    out.array(3);
-    out.bulkText('master');
-    out.integer(0);
-    out.array(0);
-  } else {
-    out.array(5);
-    out.bulkText('slave');
-    out.bulkText(source.host);
-    out.integer(source.port);
-    out.bulkText(
-      { connecting: 'connect', copying: 'sync', following: 'connected' }[linkState(note, server.clock.nowMs())],
-    );
-    out.integer(offsetOf(note) ?? -1);
-  }
-  slot.complete();
+  if (source === undefined) return respond(slot, ['master', 0, []]);
+  const state = { connecting: 'connect', copying: 'sync', following: 'connected' }[
+    linkState(note, server.clock.nowMs())
+  ];
+  respond(slot, ['slave', source.host, source.port, state, offsetOf(note) ?? -1]);
 }
 
 /**
@@ -127,10 +114,9 @@ function follow(call: Call) {
   const word = keyword(args[2]);
   if (word === '' && args.length === 2) {
     const state = { source: following.source, note: following.note, keyspaces: keyspaceRules(server) };
-    slot.out.bulk(Buffer.from(JSON.stringify(state)));
-    slot.complete();
+    respond(slot, Buffer.from(JSON.stringify(state)));
   } else if (word === 'BEGIN') {
-    begin(call, 3, undefined, () => slot.out.bulkText(following.id ?? ''));
+    begin(call, 3, undefined, () => following.id ?? '');
   } else if (args.length < 4 || !['AS', 'NOTE'].includes(word)) {
     refuse(server, slot, SYNTAX_ERROR);
   } else if (args[3].toString() !== following.id) {
@@ -139,14 +125,13 @@ function follow(call: Call) {
     connection.follows = following.id;
     connection.followsFor = args[4]?.toString();
     closeReplaced(call);
-    slot.out.ok();
-    slot.complete();
+    respond(slot, OK);
   } else {
     const note = noteIn(args[4]);
-    if (note === undefined) return refuse(server, slot, SYNTAX_ERROR);
+    if (note === undefined) fail(SYNTAX_ERROR);
     // The copying process may run on a machine with another clock.
     const atMs = note.atMs === 0 ? 0 : server.clock.nowMs();
-    answerOnceTold(call, following.tell({ ...note, atMs }), () => slot.out.ok());
+    answerOnceTold(call, following.tell({ ...note, atMs }));
   }
 }
 

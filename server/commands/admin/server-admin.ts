@@ -1,30 +1,26 @@
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
-import { SYNTAX_ERROR } from '../command-error.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { respond } from '../reply.js';
 import { isToldOfNodeBy } from '../scan-scope.js';
 
 function time({ server, slot }: Call) {
   const nowMs = server.clock.nowMs();
-  slot.out.array(2);
-  slot.out.bulkText(String(Math.trunc(nowMs / 1000)));
-  slot.out.bulkText(String(Math.trunc((nowMs % 1000) * 1000)));
-  slot.complete();
+  respond(slot, [String(Math.trunc(nowMs / 1000)), String(Math.trunc((nowMs % 1000) * 1000))]);
 }
 
 /** As it is between earlier and later requests; an incomplete count is an error, not a number. */
 function databaseSize({ server, connection, slot }: Call) {
   connection.requests.runAlone(slot, () => {
     if (isToldOfNodeBy('dbsize', server, connection)) {
-      slot.out.integer(server.node.countLedKeys(connection.db));
-      slot.complete();
+      respond(slot, server.node.countLedKeys(connection.db));
       return;
     }
     server.node.countKeys(connection.db, (count, missing) => {
       if (missing > 0) {
         return refuse(server, slot, `CLUSTERDOWN no reachable node holds ${missing} of the partitions: can't count`);
       }
-      slot.out.integer(count);
-      slot.complete();
+      respond(slot, count);
     });
   });
 }
@@ -36,13 +32,11 @@ function shutDown({ server, connection, args, slot }: Call) {
   const options = new Set(args.slice(1).map(keyword));
   const isKnown = [...options].every((option) => SHUTDOWN_WORDS.includes(option));
   const isContradiction = options.has('SAVE') && options.has('NOSAVE');
-  if (!isKnown || isContradiction || (options.has('ABORT') && args.length > 2)) {
-    return refuse(server, slot, SYNTAX_ERROR);
-  }
-  if (options.has('ABORT')) return refuse(server, slot, 'ERR No shutdown in progress.');
+  if (!isKnown || isContradiction || (options.has('ABORT') && args.length > 2)) fail(SYNTAX_ERROR);
+  if (options.has('ABORT')) fail('ERR No shutdown in progress.');
   // As a primary of a Valkey Cluster does.
   if (options.has('SAFE') && !options.has('FORCE')) {
-    return refuse(server, slot, 'ERR SHUTDOWN SAFE is refused by a node that has slots. Leave out SAFE, or add FORCE.');
+    fail('ERR SHUTDOWN SAFE is refused by a node that has slots. Leave out SAFE, or add FORCE.');
   }
   // Success has no answer but the end of the connection.
   connection.replies.setMode('off', slot);

@@ -1,42 +1,33 @@
 import { keyword, parseInt64 } from '../arguments/words.js';
-import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from '../command.js';
+import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
+import { fail } from '../command-error.js';
+import { binary, OK, type Reply, respond } from '../reply.js';
 import { HELP_ROW, subcommandFault } from '../subcommand-help.js';
 
 const COUNT_DEFAULT = 10;
 const MS_PER_S = 1000;
 
 function get({ server, args, slot }: Call) {
-  if (args.length > 3) return refuse(server, slot, subcommandFault(args), 'latin1');
+  if (args.length > 3) fail(subcommandFault(args), 'latin1');
   const count = args[2] === undefined ? BigInt(COUNT_DEFAULT) : parseInt64(args[2]);
-  if (count === undefined || count < -1n) {
-    return refuse(server, slot, 'ERR count should be greater than or equal to -1');
-  }
+  if (count === undefined || count < -1n) fail('ERR count should be greater than or equal to -1');
   const { slowLog } = server;
   const entries = slowLog.newest(count === -1n ? slowLog.length : Number(count));
-  const { out } = slot;
-  out.array(entries.length);
-  for (const { id, atMs, us, args: words, address, clientName } of entries) {
-    out.array(6);
-    out.integer(id);
-    out.integer(Math.trunc(atMs / MS_PER_S));
-    out.integer(us);
-    out.array(words.length);
-    for (const word of words) out.bulk(Buffer.from(word, 'latin1'));
-    out.bulkText(address);
-    out.bulkText(clientName);
-  }
-  slot.complete();
+  respond(
+    slot,
+    entries.map(({ id, atMs, us, args: words, address, clientName }) => {
+      return [id, Math.trunc(atMs / MS_PER_S), us, words.map(binary), address, clientName];
+    }),
+  );
 }
 
 function length({ server, slot }: Call) {
-  slot.out.integer(server.slowLog.length);
-  slot.complete();
+  respond(slot, server.slowLog.length);
 }
 
 function reset({ server, slot }: Call) {
   server.slowLog.reset();
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
 /** The logs of `COMMANDLOG`. Only slow requests are kept: the others are empty. */
@@ -44,14 +35,13 @@ const LOGS = ['SLOW', 'LARGE-REQUEST', 'LARGE-REPLY'];
 const NO_SUCH_LOG = 'ERR type should be one of the following: slow, large-request, large-reply';
 
 /** A handler of `SLOWLOG` for the log that the argument at `at` names. `empty`: the answer of those that are empty. */
-function ofLog(at: number, run: Handler, empty: (out: Call['slot']['out']) => void): Handler {
+function ofLog(at: number, run: Handler, empty: Reply): Handler {
   return (call) => {
-    const { server, args, slot } = call;
+    const { args, slot } = call;
     const log = keyword(args[at]);
-    if (!LOGS.includes(log)) return refuse(server, slot, NO_SUCH_LOG);
+    if (!LOGS.includes(log)) fail(NO_SUCH_LOG);
     if (log === 'SLOW') return run({ ...call, args: args.slice(0, at) });
-    empty(slot.out);
-    slot.complete();
+    respond(slot, empty);
   };
 }
 
@@ -60,14 +50,14 @@ const logSubcommands: readonly CommandRow[] = [
     name: 'get',
     complexity: 'O(N) where N is the number of entries that are told',
     summary: 'Tells the last requests that took long. The logs of long requests and replies are empty',
-    run: ofLog(3, get, (out) => out.array(0)),
+    run: ofLog(3, get, []),
   },
-  { name: 'len', summary: 'Counts the entries of a log', run: ofLog(2, length, (out) => out.integer(0)) },
+  { name: 'len', summary: 'Counts the entries of a log', run: ofLog(2, length, 0) },
   {
     name: 'reset',
     complexity: 'O(N) where N is the number of entries of the log',
     summary: 'Empties a log',
-    run: ofLog(2, reset, (out) => out.ok()),
+    run: ofLog(2, reset, OK),
   },
   HELP_ROW,
 ];

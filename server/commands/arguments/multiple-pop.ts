@@ -29,3 +29,11 @@ export function readMultiplePop<End extends string>(
   if (count < 1n) fail('ERR count should be greater than 0');
   return more.length > 0 ? fail(SYNTAX_ERROR) : { keys, end, count: Number(count) };
 }
+
+/** The count of `SPOP key [count]` and similar commands. `tooMany` is the error for further arguments. */
+export function readPopCount(args: readonly Buffer[], tooMany = SYNTAX_ERROR): number | undefined {
+  if (args.length > 3) fail(tooMany);
+  if (args.length === 2) return undefined;
+  const count = parseInt64(args[2]) ?? -1n;
+  return count < 0n ? fail('ERR value is out of range, must be positive') : Number(count);
+}

@@ -2,15 +2,16 @@
 
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/version/collection.js';
+import { ARRAY } from '../../collections/sparse-array.js';
 import { eachOf } from '../../collections/work.js';
 import { pointedText } from '../../rdb/array-value.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { wrongArity } from '../command-error.js';
+import { fail, wrongArity } from '../command-error.js';
+import { onParsed } from '../parsed-row.js';
 import { type IndexRange, rangeIn } from './indexes.js';
 import { fromDouble, isBelow, type LongDouble, longDoubleText, parseLongDouble, plus, toInt64 } from './long-double.js';
-import { onArray } from './on-array.js';
 
 /** Writes the reply. */
 type Aggregation = (elements: readonly Element[], out: ReplyBuffer, args: readonly Buffer[]) => Work<void>;
@@ -81,18 +82,17 @@ const OPERATIONS: ReadonlyMap<string, Aggregation | undefined> = new Map([
   ['USED', undefined],
 ]);
 
-function operationOf(args: readonly Buffer[]): (IndexRange & { readonly operation: Aggregation | undefined }) | string {
+function operationOf(args: readonly Buffer[]): IndexRange & { readonly operation: Aggregation | undefined } {
   const range = rangeIn(args);
-  if (typeof range === 'string') return range;
   const name = keyword(args[4]);
-  if (!OPERATIONS.has(name)) return 'ERR unknown operation';
-  if (name === 'MATCH' && args.length !== 6) return 'ERR MATCH requires a value argument';
-  if (name !== 'MATCH' && args.length !== 5) return wrongArity('arop');
+  if (!OPERATIONS.has(name)) fail('ERR unknown operation');
+  if (name === 'MATCH' && args.length !== 6) fail('ERR MATCH requires a value argument');
+  if (name !== 'MATCH' && args.length !== 5) fail(wrongArity('arop'));
   return { ...range, operation: OPERATIONS.get(name) };
 }
 
 export const arrayAggregateCommands: readonly CommandRow[] = [
-  onArray({
+  onParsed(ARRAY, {
     name: 'arop',
     summary: 'Add up, compare, count or combine the bits of the values in a range',
     parse: operationOf,

@@ -4,18 +4,18 @@ import type { Work } from '../../../cluster/collections/key-command.js';
 import { INDEX_MAX, nameOfIndex, parseIndex } from '../../collections/array-names.js';
 import { ARRAY, type SparseArray } from '../../collections/sparse-array.js';
 import { eachOf } from '../../collections/work.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
+import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR, wrongArity } from '../command-error.js';
+import { fail, SYNTAX_ERROR, wrongArity } from '../command-error.js';
 import { onKey } from '../on-key.js';
+import { onParsed } from '../parsed-row.js';
+import { respond } from '../reply.js';
 import { writeRange } from './elements.js';
 import { INVALID_INDEX, type IndexRange, writeIndex } from './indexes.js';
-import { onArray } from './on-array.js';
 
-function ringSizeOf(args: readonly Buffer[]): bigint | string {
-  const size = parseInt64(args[2]);
-  if (size === undefined) return 'ERR invalid size';
-  return size > 0n ? size : 'ERR size must be positive';
+function ringSizeOf(args: readonly Buffer[]): bigint {
+  const size = integerOf(args[2], 'ERR invalid size');
+  return size > 0n ? size : fail('ERR size must be positive');
 }
 
 /** `count` indexes back from `newest`, and on from the end of the array when 0 is passed. The ranges go backwards. */
@@ -56,15 +56,14 @@ function* resize(array: SparseArray, size: bigint): Work<void> {
   array.seek(BigInt(kept.length));
 }
 
-function lastItemsOf(args: readonly Buffer[]): { readonly count: bigint; readonly isNewestFirst: boolean } | string {
-  const count = parseInt64(args[2]);
-  if (count === undefined) return 'ERR invalid COUNT';
-  if (args.length > 4) return wrongArity('arlastitems');
+function lastItemsOf(args: readonly Buffer[]): { readonly count: bigint; readonly isNewestFirst: boolean } {
+  const count = integerOf(args[2], 'ERR invalid COUNT');
+  if (args.length > 4) fail(wrongArity('arlastitems'));
   const isNewestFirst = args.length === 4;
-  return isNewestFirst && keyword(args[3]) !== 'REV' ? SYNTAX_ERROR : { count, isNewestFirst };
+  return isNewestFirst && keyword(args[3]) !== 'REV' ? fail(SYNTAX_ERROR) : { count, isNewestFirst };
 }
 
-const lastItems = onArray({
+const lastItems = onParsed(ARRAY, {
   name: 'arlastitems',
   summary: 'Get the values that were inserted last',
   parse: lastItemsOf,
@@ -96,7 +95,7 @@ export const arrayCursorCommands: readonly CommandRow[] = [
       return undefined;
     },
   }),
-  onArray({
+  onParsed(ARRAY, {
     name: 'arring',
     summary: 'Insert values into an array that wraps around at a size',
     parse: ringSizeOf,
@@ -121,10 +120,10 @@ export const arrayCursorCommands: readonly CommandRow[] = [
       return undefined;
     },
   }),
-  onArray({
+  onParsed(ARRAY, {
     name: 'arseek',
     summary: 'Set the index that ARINSERT and ARRING take next',
-    parse: (args) => parseIndex(args[2], INDEX_MAX + 1n) ?? INVALID_INDEX,
+    parse: (args) => parseIndex(args[2], INDEX_MAX + 1n) ?? fail(INVALID_INDEX),
     run(array, next, { out }) {
       if (array.size > 0) array.seek(next);
       out.integer(array.size > 0 ? 1 : 0);
@@ -136,8 +135,7 @@ export const arrayCursorCommands: readonly CommandRow[] = [
     run(call) {
       // Redis then looks neither at the key nor at further arguments.
       if ((parseInt64(call.args[2]) ?? 1n) > 0n) return lastItems.run(call);
-      call.slot.out.array(0);
-      call.slot.complete();
+      respond(call.slot, []);
     },
   },
 ];

@@ -8,41 +8,31 @@ import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR, wrongArity } from '../command-error.js';
+import { fail, SYNTAX_ERROR, wrongArity } from '../command-error.js';
 import { onKey } from '../on-key.js';
-import {
-  INVALID_INDEX,
-  type IndexRange,
-  indexesIn,
-  limitOf,
-  rangeIn,
-  writeIndex,
-  writePair,
-  writeValue,
-} from './indexes.js';
-import { onArray } from './on-array.js';
+import { onParsed } from '../parsed-row.js';
+import { writeReply } from '../reply.js';
+import { INVALID_INDEX, type IndexRange, indexesIn, limitOf, rangeIn, writeIndex, writePair } from './indexes.js';
 
 /** As in Redis: holes are answered too, so a short request could ask for any length. */
 const RANGE_MAX = 1_000_000n;
 
-function firstIndexOf(args: readonly Buffer[]): bigint | string {
+function firstIndexOf(args: readonly Buffer[]): bigint {
   const first = parseIndex(args[2]);
-  if (first === undefined) return INVALID_INDEX;
-  return first + BigInt(args.length - 4) > INDEX_MAX ? 'ERR array index overflow' : first;
+  if (first === undefined) fail(INVALID_INDEX);
+  return first + BigInt(args.length - 4) > INDEX_MAX ? fail('ERR array index overflow') : first;
 }
 
 /** For a command whose arguments are pairs. `step`: 2 if only the first of each is an index. */
-function pairedIndexes(name: string, step: number): (args: readonly Buffer[]) => bigint[] | string {
-  return (args) => (args.length % 2 === 0 ? (indexesIn(args, 2, step) ?? INVALID_INDEX) : wrongArity(name));
+function pairedIndexes(name: string, step: number): (args: readonly Buffer[]) => bigint[] {
+  return (args) => (args.length % 2 === 0 ? (indexesIn(args, 2, step) ?? fail(INVALID_INDEX)) : fail(wrongArity(name)));
 }
 
-function scanOf(args: readonly Buffer[]): (IndexRange & { readonly limit: number }) | string {
+function scanOf(args: readonly Buffer[]): IndexRange & { readonly limit: number } {
   const range = rangeIn(args);
-  if (typeof range === 'string') return range;
   if (args.length === 4) return { ...range, limit: Number.POSITIVE_INFINITY };
-  if (args.length !== 6) return wrongArity('arscan');
-  const limit = keyword(args[4]) === 'LIMIT' ? limitOf(args[5]) : SYNTAX_ERROR;
-  return typeof limit === 'string' ? limit : { ...range, limit };
+  if (args.length !== 6) fail(wrongArity('arscan'));
+  return keyword(args[4]) === 'LIMIT' ? { ...range, limit: limitOf(args[5]) } : fail(SYNTAX_ERROR);
 }
 
 /** A value or a null for each index of a range that fits into a reply. */
@@ -66,7 +56,7 @@ export function* writeRange(out: ReplyBuffer, array: SparseArray, { start, end }
 }
 
 export const arrayElementCommands: readonly CommandRow[] = [
-  onArray({
+  onParsed(ARRAY, {
     name: 'arset',
     summary: 'Set values of an array, from an index on',
     parse: firstIndexOf,
@@ -77,7 +67,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
       return undefined;
     },
   }),
-  onArray({
+  onParsed(ARRAY, {
     name: 'armset',
     summary: 'Set values of an array, each at its index',
     parse: pairedIndexes('armset', 2),
@@ -94,7 +84,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
     run(array, { args, out }) {
       const index = parseIndex(args[2]);
       if (index === undefined) return INVALID_INDEX;
-      writeValue(out, array.get(index));
+      writeReply(out, array.get(index));
       return undefined;
     },
   }),
@@ -109,11 +99,11 @@ export const arrayElementCommands: readonly CommandRow[] = [
       const fault = replyFault(values.map((value) => value?.length ?? 0));
       if (fault !== undefined) return fault;
       out.array(values.length);
-      yield* eachOf(values, (value) => writeValue(out, value));
+      yield* eachOf(values, (value) => writeReply(out, value));
       return undefined;
     },
   }),
-  onArray({
+  onParsed(ARRAY, {
     name: 'argetrange',
     summary: 'Get the values in a range of indexes, and a null for each hole',
     parse: rangeIn,
@@ -126,7 +116,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
       return undefined;
     },
   }),
-  onArray({
+  onParsed(ARRAY, {
     name: 'arscan',
     summary: 'Get the indexes and values in a range, without its holes',
     parse: scanOf,
@@ -137,10 +127,10 @@ export const arrayElementCommands: readonly CommandRow[] = [
       return undefined;
     },
   }),
-  onArray({
+  onParsed(ARRAY, {
     name: 'ardel',
     summary: 'Delete the values at some indexes of an array',
-    parse: (args) => indexesIn(args, 2) ?? INVALID_INDEX,
+    parse: (args) => indexesIn(args, 2) ?? fail(INVALID_INDEX),
     *run(array, indexes, { out }) {
       const { size } = array;
       yield* eachOf(indexes, (index) => array.remove(nameOfIndex(index)));
@@ -148,7 +138,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
       return undefined;
     },
   }),
-  onArray({
+  onParsed(ARRAY, {
     name: 'ardelrange',
     summary: 'Delete the values in ranges of indexes',
     parse: pairedIndexes('ardelrange', 1),

@@ -4,12 +4,13 @@ import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/version/collection.js';
 import { compileExactGlob } from '../../catalogue/glob.js';
 import { indexOfName, parseIndex } from '../../collections/array-names.js';
+import { ARRAY } from '../../collections/sparse-array.js';
 import { eachOf } from '../../collections/work.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR } from '../command-error.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { onParsed } from '../parsed-row.js';
 import { INVALID_INDEX, limitOf, writeIndex, writePair } from './indexes.js';
-import { onArray } from './on-array.js';
 import { Automaton, statesOf } from './regex-automaton.js';
 import { parseRegex } from './regex-parser.js';
 
@@ -74,7 +75,7 @@ function boundOf(argument: Buffer): Bound | undefined {
   return sign === '-' ? 0n : sign === '+' ? 'last' : parseIndex(argument);
 }
 
-function predicatesOf(given: readonly Given[], ignoresCase: boolean): Predicate[] | string {
+function predicatesOf(given: readonly Given[], ignoresCase: boolean): Predicate[] {
   const predicates: Predicate[] = [];
   let states = 0;
   for (const [kind, pattern] of given) {
@@ -84,40 +85,38 @@ function predicatesOf(given: readonly Given[], ignoresCase: boolean): Predicate[
       continue;
     }
     const regex = parseRegex(pattern.toString('latin1'), ignoresCase);
-    if (typeof regex === 'string') return regex;
+    if (typeof regex === 'string') fail(regex);
     const weight = statesOf(regex);
     states += weight;
-    if (states > STATES_MAX) return `ERR regular expressions are too large, maximum is ${STATES_MAX} states`;
+    if (states > STATES_MAX) fail(`ERR regular expressions are too large, maximum is ${STATES_MAX} states`);
     const automaton = new Automaton(regex);
     predicates.push({ fits: (_text, value) => automaton.finds(value), weight });
   }
   return predicates;
 }
 
-function searchOf(args: readonly Buffer[]): Search | string {
+function searchOf(args: readonly Buffer[]): Search {
   const [start, end] = [boundOf(args[2]), boundOf(args[3])];
-  if (start === undefined || end === undefined) return INVALID_INDEX;
+  if (start === undefined || end === undefined) fail(INVALID_INDEX);
   const given: Given[] = [];
   const flags: string[] = [];
-  let limit: number | string = Number.POSITIVE_INFINITY;
+  let limit = Number.POSITIVE_INFINITY;
   for (let at = 4; at < args.length; at++) {
     const word = keyword(args[at]);
     if (FLAGS.includes(word)) {
       flags.push(word);
       continue;
     }
-    if (++at === args.length || !(OF_TEXTS.has(word) || word === 'RE' || word === 'LIMIT')) return SYNTAX_ERROR;
+    if (++at === args.length || !(OF_TEXTS.has(word) || word === 'RE' || word === 'LIMIT')) fail(SYNTAX_ERROR);
     if (word === 'LIMIT') limit = limitOf(args[at]);
     else given.push([word, args[at]]);
-    if (typeof limit === 'string') return limit;
-    if (given.length > PREDICATES_MAX) return `ERR too many predicates, maximum is ${PREDICATES_MAX}`;
+    if (given.length > PREDICATES_MAX) fail(`ERR too many predicates, maximum is ${PREDICATES_MAX}`);
     if (word === 'RE' && args[at].length > REGEX_BYTES_MAX) {
-      return `ERR regular expression is too long, maximum is ${REGEX_BYTES_MAX} bytes`;
+      fail(`ERR regular expression is too long, maximum is ${REGEX_BYTES_MAX} bytes`);
     }
   }
   const ignoresCase = flags.includes('NOCASE');
-  const predicates = given.length === 0 ? SYNTAX_ERROR : predicatesOf(given, ignoresCase);
-  if (typeof predicates === 'string') return predicates;
+  const predicates = given.length === 0 ? fail(SYNTAX_ERROR) : predicatesOf(given, ignoresCase);
   const needsAll = flags.lastIndexOf('AND') > flags.lastIndexOf('OR');
   return { start, end, predicates, needsAll, ignoresCase, withValues: flags.includes('WITHVALUES'), limit };
 }
@@ -144,7 +143,7 @@ function* fitting(elements: readonly Element[], search: Search): Work<Element[] 
 }
 
 export const arrayGrepCommands: readonly CommandRow[] = [
-  onArray({
+  onParsed(ARRAY, {
     name: 'argrep',
     summary: 'Find the values in a range that fit texts, globs or regular expressions',
     parse: searchOf,

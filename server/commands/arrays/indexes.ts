@@ -2,8 +2,8 @@
 import type { Element } from '../../../cluster/version/collection.js';
 import { indexOfName, parseIndex } from '../../collections/array-names.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
-import { parseInt64 } from '../arguments/words.js';
-import { NOT_AN_INTEGER } from '../command-error.js';
+import { integerOf } from '../arguments/words.js';
+import { fail } from '../command-error.js';
 
 export const INVALID_INDEX = 'ERR invalid array index';
 const INT64_MAX = 2n ** 63n - 1n;
@@ -25,28 +25,22 @@ export interface IndexRange {
   readonly end: bigint;
 }
 
-/** The two arguments behind the key, or the error. */
-export function rangeIn(args: readonly Buffer[]): IndexRange | string {
+/** The two arguments behind the key. */
+export function rangeIn(args: readonly Buffer[]): IndexRange {
   const [start, end] = indexesIn(args, 2, 1, 4) ?? [];
-  return start === undefined || end === undefined ? INVALID_INDEX : { start, end };
+  return start === undefined || end === undefined ? fail(INVALID_INDEX) : { start, end };
 }
 
-/** What follows `LIMIT`, or the error. */
-export function limitOf(argument: Buffer): number | string {
-  const limit = parseInt64(argument);
-  if (limit === undefined) return NOT_AN_INTEGER;
-  return limit > 0n ? Number(limit) : 'ERR LIMIT must be positive';
+/** What follows `LIMIT`. */
+export function limitOf(argument: Buffer): number {
+  const limit = integerOf(argument);
+  return limit > 0n ? Number(limit) : fail('ERR LIMIT must be positive');
 }
 
 /** The integers of RESP have a sign, so higher ones are big numbers. */
 export function writeIndex(out: ReplyBuffer, index: bigint): void {
   if (index <= INT64_MAX) out.integer(index);
   else out.bigNumber(index);
-}
-
-export function writeValue(out: ReplyBuffer, value: Buffer | undefined): void {
-  if (value === undefined) out.nullBulk();
-  else out.bulk(value);
 }
 
 export function writePair(out: ReplyBuffer, { name, value }: Element): void {

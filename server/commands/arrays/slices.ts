@@ -4,14 +4,15 @@ import type { Work } from '../../../cluster/collections/key-command.js';
 import { workNow } from '../../../cluster/collections/key-command.js';
 import { ARRAY_CURSOR, type Element } from '../../../cluster/version/collection.js';
 import { INDEX_MAX, indexOfName } from '../../collections/array-names.js';
+import { ARRAY } from '../../collections/sparse-array.js';
 import { eachOf } from '../../collections/work.js';
 import { allocated, OBJECT_BYTES } from '../admin/redis-memory.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR } from '../command-error.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { onParsed } from '../parsed-row.js';
 import { keptDouble } from './aggregate.js';
 import { writeIndex } from './indexes.js';
-import { onArray } from './on-array.js';
 
 const SLICE_SIZE = 4_096;
 /** A slice with more elements is dense: it has a window of slots, not a list of indexes. */
@@ -102,10 +103,10 @@ function averagesOf({ dense, sparse }: Layout): readonly (readonly [name: string
 }
 
 export const arrayInfoCommands: readonly CommandRow[] = [
-  onArray({
+  onParsed(ARRAY, {
     name: 'arinfo',
     summary: 'Tells how long an array is, where its cursor stands, and how Redis would lay it out',
-    parse: (args) => args.length > 2 && ((args.length === 3 && keyword(args[2]) === 'FULL') || SYNTAX_ERROR),
+    parse: (args) => args.length > 2 && ((args.length === 3 && keyword(args[2]) === 'FULL') || fail(SYNTAX_ERROR)),
     *run(array, isFull, { out }) {
       const { size, length, next } = array;
       if (size === 0) return 'ERR no such key';

@@ -3,7 +3,9 @@
  * as Redis does where there is nothing to do.
  */
 import { keyword } from '../arguments/words.js';
-import { type Call, type CommandRow, refuse } from '../command.js';
+import { always, type Call, type CommandRow } from '../command.js';
+import { fail } from '../command-error.js';
+import { OK, respond, simple } from '../reply.js';
 
 const BY_ITSELF = 'ERR The ring assigns the slots. Nodes come and go with CLUSTER MEET and CLUSTER FORGET.';
 
@@ -11,38 +13,22 @@ function refused(name: string, error = BY_ITSELF): CommandRow {
   return {
     name,
     summary: 'Always refused: the cluster does this by itself',
-    run: ({ server, slot }) => refuse(server, slot, error),
+    run: () => fail(error),
   };
 }
 
 function busy(name: string): CommandRow {
   return {
     ...refused(name),
-    run: ({ server, slot, args }) => refuse(server, slot, `ERR Slot ${Number(args[2])} is already busy`),
-  };
-}
-
-function answering(name: string, summary: string, write: (out: Call['slot']['out']) => void): CommandRow {
-  return {
-    name,
-    summary,
-    run: ({ slot }) => {
-      write(slot.out);
-      slot.complete();
-    },
+    run: ({ args }) => fail(`ERR Slot ${Number(args[2])} is already busy`),
   };
 }
 
 /** There are never any migrations: `STATUS` and `CANCEL` have nothing to tell. */
-function runMigration({ server, slot, args }: Call): void {
+function runMigration({ slot, args }: Call): void {
   const what = keyword(args[2]);
-  if (what !== 'STATUS' && what !== 'CANCEL') {
-    refuse(server, slot, BY_ITSELF);
-    return;
-  }
-  if (what === 'STATUS') slot.out.array(0);
-  else slot.out.integer(0);
-  slot.complete();
+  if (what !== 'STATUS' && what !== 'CANCEL') fail(BY_ITSELF);
+  respond(slot, what === 'STATUS' ? [] : 0);
 }
 
 export const byItselfRows: readonly CommandRow[] = [
@@ -60,9 +46,9 @@ export const byItselfRows: readonly CommandRow[] = [
   refused('migrateslots'),
   refused('syncslots'),
   refused('cancelslotmigrations', 'ERR No migrations ongoing'),
-  answering('getslotmigrations', 'Tells of no migrations: slots move by themselves', (out) => out.array(0)),
-  answering('bumpepoch', 'Answers that there is no later epoch', (out) => out.simple('STILL 0')),
-  answering('saveconfig', 'Answers OK: who is in the cluster is always stored', (out) => out.ok()),
+  { name: 'getslotmigrations', summary: 'Tells of no migrations: slots move by themselves', run: always([]) },
+  { name: 'bumpepoch', summary: 'Answers that there is no later epoch', run: always(simple('STILL 0')) },
+  { name: 'saveconfig', summary: 'Answers OK: who is in the cluster is always stored', run: always(OK) },
   {
     name: 'migration',
     summary: 'Tells of no migrations, and begins none: slots move by themselves',

@@ -3,7 +3,9 @@ import { isLiveRecord } from '../../../cluster/memory/record.js';
 import { partitionOf, SLOT_COUNT, type Slot, slotOf } from '../../../cluster/ring/slots.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
+import { fail } from '../command-error.js';
 import { failureText } from '../errors.js';
+import { respond } from '../reply.js';
 import { subcommandFault } from '../subcommand-help.js';
 import { mapOf } from './shown-map.js';
 
@@ -20,20 +22,20 @@ interface Wanted {
   readonly metric?: string;
 }
 
-/** What a request asks for; a string is the error. */
-function wantedOf(args: readonly Buffer[], metrics: readonly string[]): Wanted | string {
+/** What a request asks for. */
+function wantedOf(args: readonly Buffer[], metrics: readonly string[]): Wanted {
   const form = keyword(args[2]);
   if (form === 'SLOTSRANGE' && args.length === 5) {
     const [first, last] = args.slice(3).map(parseInt64);
-    if (!isSlot(first) || !isSlot(last)) return NO_SLOT;
-    if (first > last) return `ERR Start slot number ${first} is greater than end slot number ${last}`;
+    if (!isSlot(first) || !isSlot(last)) fail(NO_SLOT);
+    if (first > last) fail(`ERR Start slot number ${first} is greater than end slot number ${last}`);
     return { first: Number(first), last: Number(last), limit: SLOT_COUNT };
   }
-  return form === 'ORDERBY' && args.length > 3 ? ordered(args, metrics) : subcommandFault(args.slice(0, 2));
+  return form === 'ORDERBY' && args.length > 3 ? ordered(args, metrics) : fail(subcommandFault(args.slice(0, 2)));
 }
 
 /** `ORDERBY metric [LIMIT count] [ASC|DESC]` */
-function ordered(args: readonly Buffer[], metrics: readonly string[]): Wanted | string {
+function ordered(args: readonly Buffer[], metrics: readonly string[]): Wanted {
   let limit: number | undefined;
   let order: Wanted['order'];
   for (let at = 4; at < args.length; at++) {
@@ -41,15 +43,15 @@ function ordered(args: readonly Buffer[], metrics: readonly string[]): Wanted | 
     if (option === 'LIMIT' && args[at + 1] !== undefined && limit === undefined) {
       const given = parseInt64(args[++at]);
       if (given === undefined || given < 1n || given > BigInt(SLOT_COUNT)) {
-        return `ERR Limit has to lie in between 1 and ${SLOT_COUNT} (maximum number of slots).`;
+        fail(`ERR Limit has to lie in between 1 and ${SLOT_COUNT} (maximum number of slots).`);
       }
       limit = Number(given);
     } else if ((option === 'ASC' || option === 'DESC') && order === undefined) order = option;
-    else if (['ASC', 'DESC', 'LIMIT'].includes(option)) return 'ERR Multiple filters of the same type are disallowed.';
-    else return 'ERR syntax error';
+    else if (['ASC', 'DESC', 'LIMIT'].includes(option)) fail('ERR Multiple filters of the same type are disallowed.');
+    else fail('ERR syntax error');
   }
   const metric = args[3].toString('latin1').toLowerCase();
-  if (!metrics.includes(metric)) return 'ERR Unrecognized sort metric for ORDERBY.';
+  if (!metrics.includes(metric)) fail('ERR Unrecognized sort metric for ORDERBY.');
   return { first: 0, last: SLOT_COUNT - 1, limit: limit ?? SLOT_COUNT, order: order ?? 'DESC', metric };
 }
 
@@ -58,10 +60,9 @@ function isSlot(number: bigint | undefined): number is bigint {
 }
 
 function runSlotStats(call: Call): void {
-  const { server, slot, args } = call;
+  const { server, args } = call;
   const wanted = wantedOf(args, [KEY_COUNT, ...Object.keys(server.times.slotLoads?.metrics ?? {})]);
-  if (typeof wanted === 'string') refuse(server, slot, wanted, 'latin1');
-  else void answer(call, wanted);
+  void answer(call, wanted);
 }
 
 async function answer(
@@ -86,19 +87,11 @@ async function answer(
   const ranking = loads.find(([name]) => name === metric)?.[1];
   const rank = (at: Slot): number => Math.round(ranking?.[at] ?? counts.get(at) ?? 0);
   const told = [...counts].sort(([a], [b]) => sign * (rank(a) - rank(b)) || a - b).slice(0, limit);
-  slot.out.array(told.length);
-  for (const [number, count] of told) {
-    slot.out.array(2);
-    slot.out.integer(number);
-    slot.out.map(1 + loads.length);
-    slot.out.bulkText(KEY_COUNT);
-    slot.out.integer(count);
-    for (const [name, amounts] of loads) {
-      slot.out.bulkText(name);
-      slot.out.integer(Math.round(amounts[number]));
-    }
-  }
-  slot.complete();
+  const rows = told.map(([number, count]) => {
+    const amounts = Object.fromEntries(loads.map(([name, bySlot]) => [name, Math.round(bySlot[number])]));
+    return [number, { [KEY_COUNT]: count, ...amounts }];
+  });
+  respond(slot, rows);
 }
 
 /** Counts the live keys of the slots in `counts`. Rejects with `StoreError`. */

@@ -2,8 +2,8 @@
 import { flagsOf } from '../../net/client-line.js';
 import type { ClientConnection } from '../../net/connection.js';
 import type { Server } from '../../server.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
-import { SYNTAX_ERROR } from '../command-error.js';
+import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
 
 type Filter = (client: ClientConnection) => boolean;
 
@@ -15,8 +15,8 @@ const CAPABILITIES = /^r+$/;
 const NOT = 'NOT-';
 const US_PER_S = 1_000_000;
 
-/** Makes a filter of a value; a string is the error. `option`: with its `NOT-`. */
-type FilterMaker = (value: Buffer, server: Server, option: string) => Filter | string;
+/** Makes a filter of a value. `option`: with its `NOT-`. */
+type FilterMaker = (value: Buffer, server: Server, option: string) => Filter;
 
 function textual(of: (client: ClientConnection) => string): FilterMaker {
   return (value) => {
@@ -30,7 +30,7 @@ function lettered(known: RegExp, what: string, of: (client: ClientConnection) =>
   return (value, _server, option) => {
     const text = value.toString('latin1');
     const where = option.startsWith(NOT) ? `the ${option}` : 'the provided';
-    if (!known.test(text)) return `ERR Unknown ${what} found in ${where} filter: ${text}`;
+    if (!known.test(text)) fail(`ERR Unknown ${what} found in ${where} filter: ${text}`, 'latin1');
     return (client) => [...text].every((letter) => of(client).includes(letter));
   };
 }
@@ -38,9 +38,8 @@ function lettered(known: RegExp, what: string, of: (client: ClientConnection) =>
 /** A time of at least so many seconds. */
 function aged(name: string, sinceUs: (client: ClientConnection) => number): FilterMaker {
   return (value, { clock }) => {
-    const seconds = parseInt64(value);
-    if (seconds === undefined) return `ERR ${name} is not an integer or out of range`;
-    if (seconds < 1n) return `ERR ${name} should be greater than 0`;
+    const seconds = integerOf(value, `ERR ${name} is not an integer or out of range`);
+    if (seconds < 1n) fail(`ERR ${name} should be greater than 0`);
     const latestUs = clock.monotonicUs() - Number(seconds) * US_PER_S;
     return (client) => sinceUs(client) <= latestUs;
   };
@@ -51,7 +50,7 @@ const MAKERS: ReadonlyMap<string, FilterMaker> = new Map<string, FilterMaker>([
     'TYPE',
     (value) => {
       const type = keyword(value);
-      if (!CLIENT_TYPES.has(type)) return `ERR Unknown client type '${value.toString('latin1')}'`;
+      if (!CLIENT_TYPES.has(type)) fail(`ERR Unknown client type '${value.toString('latin1')}'`, 'latin1');
       return ({ subscriptions }) => type === (subscriptions === undefined ? 'NORMAL' : 'PUBSUB');
     },
   ],
@@ -59,7 +58,7 @@ const MAKERS: ReadonlyMap<string, FilterMaker> = new Map<string, FilterMaker>([
     'USER',
     (value, { access }) => {
       const name = value.toString('latin1');
-      if (access.users.find(name) === undefined) return `ERR No such user '${name}'`;
+      if (access.users.find(name) === undefined) fail(`ERR No such user '${name}'`, 'latin1');
       return ({ login }) => login.user.name === name;
     },
   ],
@@ -75,9 +74,9 @@ const MAKERS: ReadonlyMap<string, FilterMaker> = new Map<string, FilterMaker>([
     'DB',
     (value, { config }, option) => {
       const db = parseInt64(value);
-      if (db === undefined) return `ERR ${option} is not an integer or out of range`;
+      if (db === undefined) fail(`ERR ${option} is not an integer or out of range`, 'latin1');
       if (db < 0n || db >= BigInt(config.databases)) {
-        return `ERR ${option} number should be between 0 and ${config.databases - 1}`;
+        fail(`ERR ${option} number should be between 0 and ${config.databases - 1}`, 'latin1');
       }
       return ({ selected }) => BigInt(selected) === db;
     },
@@ -96,35 +95,33 @@ const RULES = {
 } as const;
 type Rules = (typeof RULES)[keyof typeof RULES];
 
-/** The clients that fit all options in `args`; a string is the error, with one character a byte. */
+/** The clients that fit all options in `args`. */
 export function filteredClients(
   server: Server,
   asker: ClientConnection,
   args: readonly Buffer[],
   command: keyof typeof RULES,
-): ClientConnection[] | string {
+): ClientConnection[] {
   const rules = RULES[command];
   const filters: Filter[] = [];
   let skipsMe: boolean = rules.skipsMe;
   for (let at = 2; at < args.length; ) {
     const option = keyword(args[at]);
     const value = args[at + 1];
-    if (value === undefined) return SYNTAX_ERROR;
+    if (value === undefined) fail(SYNTAX_ERROR);
     const bare = option.startsWith(NOT) ? option.slice(NOT.length) : option;
-    let filter: Filter | string;
+    let filter: Filter;
     if (bare === 'ID') {
       const ids = idsFrom(args, at + 1, rules);
-      if (typeof ids === 'string') return ids;
       filter = ({ id }) => ids.includes(BigInt(id));
       at += 1 + ids.length;
     } else {
       const maker = MAKERS.get(bare) ?? AGES.get(option);
       if (option === 'SKIPME' && /^(?:yes|no)$/i.test(value.toString('latin1'))) skipsMe = keyword(value) === 'YES';
-      else if (maker === undefined) return SYNTAX_ERROR;
+      else if (maker === undefined) fail(SYNTAX_ERROR);
       filter = maker?.(value, server, option) ?? (() => true);
       at += 2;
     }
-    if (typeof filter === 'string') return filter;
     filters.push(bare === option ? filter : not(filter));
   }
   return [...server.clients].filter(
@@ -137,12 +134,12 @@ function not(filter: Filter): Filter {
 }
 
 /** All ids from there up to the next option. */
-function idsFrom(args: readonly Buffer[], from: number, { leastId, noId, mayEndIds }: Rules): bigint[] | string {
+function idsFrom(args: readonly Buffer[], from: number, { leastId, noId, mayEndIds }: Rules): bigint[] {
   const ids: bigint[] = [];
   for (const argument of args.slice(from)) {
     const id = parseInt64(argument);
     if (id === undefined && ids.length > 0 && mayEndIds(argument)) break;
-    if (id === undefined || id < leastId) return noId;
+    if (id === undefined || id < leastId) fail(noId);
     ids.push(id);
   }
   return ids;

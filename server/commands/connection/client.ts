@@ -2,47 +2,41 @@ import { clientLine } from '../../net/client-line.js';
 import type { ClientConnection } from '../../net/connection.js';
 import { isPrintableWord, nameRefusal } from '../arguments/printable-word.js';
 import { keyword } from '../arguments/words.js';
-import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from '../command.js';
-import { SYNTAX_ERROR } from '../command-error.js';
+import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { OK, respond, verbatim } from '../reply.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { filteredClients } from './client-filters.js';
 import { pauseSubcommands } from './client-pause.js';
 import { trackingSubcommands } from './tracking.js';
 
 function id({ connection, slot }: Call) {
-  slot.out.integer(connection.id);
-  slot.complete();
+  respond(slot, connection.id);
 }
 
 function info({ server, connection, slot }: Call) {
-  slot.out.verbatim('txt', `${clientLine(connection, server.clock.monotonicUs())}\n`);
-  slot.complete();
+  respond(slot, verbatim(`${clientLine(connection, server.clock.monotonicUs())}\n`));
 }
 
 function list({ server, connection, args, slot }: Call) {
   const listed = filteredClients(server, connection, args, 'LIST');
-  if (typeof listed === 'string') return refuse(server, slot, listed, 'latin1');
   const nowUs = server.clock.monotonicUs();
-  slot.out.verbatim('txt', listed.map((client) => `${clientLine(client, nowUs)}\n`).join(''));
-  slot.complete();
+  respond(slot, verbatim(listed.map((client) => `${clientLine(client, nowUs)}\n`).join('')));
 }
 
 function kill(call: Call) {
   const { server, connection, args, slot } = call;
   if (args.length === 3) return killAt(call, args[2]?.toString());
   const victims = filteredClients(server, connection, args, 'KILL');
-  if (typeof victims === 'string') return refuse(server, slot, victims, 'latin1');
-  slot.out.integer(victims.length);
-  slot.complete();
+  respond(slot, victims.length);
   for (const victim of victims) end(victim, connection);
 }
 
 /** The older form: `CLIENT KILL ip:port`. */
 function killAt({ server, connection, slot }: Call, address: string | undefined) {
   const victim = [...server.clients].find((client) => client.address === address);
-  if (victim === undefined) return refuse(server, slot, 'ERR No such client');
-  slot.out.ok();
-  slot.complete();
+  if (victim === undefined) fail('ERR No such client');
+  respond(slot, OK);
   end(victim, connection);
 }
 
@@ -53,77 +47,57 @@ function end(victim: ClientConnection, killer: ClientConnection): void {
 }
 
 function getName({ connection, slot }: Call) {
-  if (connection.name === '') slot.out.nullBulk();
-  else slot.out.bulkText(connection.name);
-  slot.complete();
+  respond(slot, connection.name === '' ? undefined : connection.name);
 }
 
-function setName({ server, connection, args, slot }: Call) {
+function setName({ connection, args, slot }: Call) {
   const name = args[2]?.toString('latin1') ?? '';
   const refusal = nameRefusal(name);
-  if (refusal !== undefined) return refuse(server, slot, refusal);
+  if (refusal !== undefined) fail(refusal);
   connection.name = name;
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
-function setInfo({ server, connection, args, slot }: Call) {
+function setInfo({ connection, args, slot }: Call) {
   const attribute = keyword(args[2]);
   const value = args[3]?.toString('latin1') ?? '';
   if (attribute !== 'LIB-NAME' && attribute !== 'LIB-VER') {
-    return refuse(server, slot, `ERR Unrecognized option '${args[2]?.toString('latin1') ?? ''}'`, 'latin1');
+    fail(`ERR Unrecognized option '${args[2]?.toString('latin1') ?? ''}'`, 'latin1');
   }
   if (!isPrintableWord(value)) {
-    return refuse(
-      server,
-      slot,
-      `ERR ${attribute.toLowerCase()} cannot contain spaces, newlines or special characters.`,
-    );
+    fail(`ERR ${attribute.toLowerCase()} cannot contain spaces, newlines or special characters.`);
   }
   if (attribute === 'LIB-NAME') connection.libraryName = value;
   else connection.libraryVersion = value;
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
 /** No client is sent elsewhere, whatever it can do. */
 function claim({ connection, args, slot }: Call) {
   if (args.slice(2).some((capability) => keyword(capability) === 'REDIRECT')) connection.capabilities = 'r';
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
-function beSource({ server, args, slot }: Call) {
-  if (keyword(args[2]) !== 'OFF') return refuse(server, slot, 'ERR Server is not in import mode');
-  slot.out.ok();
-  slot.complete();
+function beSource({ args, slot }: Call) {
+  if (keyword(args[2]) !== 'OFF') fail('ERR Server is not in import mode');
+  respond(slot, OK);
 }
 
-function reply({ server, connection, args, slot }: Call) {
-  switch (keyword(args[2])) {
-    case 'ON':
-      connection.replies.setMode('on', slot);
-      slot.out.ok();
-      return slot.complete();
-    case 'OFF':
-      connection.replies.setMode('off', slot);
-      return slot.complete();
-    case 'SKIP':
-      connection.replies.setMode('skip', slot);
-      return slot.complete();
-    default:
-      return refuse(server, slot, SYNTAX_ERROR);
-  }
+function reply({ connection, args, slot }: Call) {
+  const mode = keyword(args[2]).toLowerCase();
+  if (mode !== 'on' && mode !== 'off' && mode !== 'skip') fail(SYNTAX_ERROR);
+  connection.replies.setMode(mode, slot);
+  if (mode === 'on') slot.out.ok();
+  slot.complete();
 }
 
 /** A setting that is kept and shown, but has no other effect: no client is evicted, and reads leave no trace. */
 function onOff(set: (connection: ClientConnection, on: boolean) => void): Handler {
-  return ({ server, connection, args, slot }) => {
+  return ({ connection, args, slot }) => {
     const word = keyword(args[2]);
-    if (word !== 'ON' && word !== 'OFF') return refuse(server, slot, SYNTAX_ERROR);
+    if (word !== 'ON' && word !== 'OFF') fail(SYNTAX_ERROR);
     set(connection, word === 'ON');
-    slot.out.ok();
-    slot.complete();
+    respond(slot, OK);
   };
 }
 

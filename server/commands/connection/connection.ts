@@ -8,12 +8,14 @@ import { announcedMode } from '../announced-mode.js';
 import { databaseOf } from '../arguments/database-argument.js';
 import { nameRefusal } from '../arguments/printable-word.js';
 import { afterAuth, allFrom } from '../arguments/secret-arguments.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
+import { integerOf, keyword } from '../arguments/words.js';
 import { behindOthers } from '../behind-others.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
-import { wrongArity } from '../command-error.js';
+import { fail, wrongArity } from '../command-error.js';
+import { OK, respond, simple } from '../reply.js';
 
 const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
+const PONG = simple('PONG');
 const HELLO_ARGUMENTS_MAX = 64;
 const TOO_MANY_LOGINS = 'ERR Too many logins from this address have failed; try again later';
 const NO_PASSWORD_SET =
@@ -21,34 +23,27 @@ const NO_PASSWORD_SET =
 const HELLO_NEEDS_LOGIN =
   'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time';
 
-function ping({ server, connection, args, slot }: Call) {
-  if (args.length > 2) return refuse(server, slot, wrongArity('ping'));
+function ping({ connection, args, slot }: Call) {
+  if (args.length > 2) fail(wrongArity('ping'));
   const [, message] = args;
   if (connection.subscriptions !== undefined && connection.resp === 2) {
     // As a message, because a client that has subscribed expects nothing else.
-    slot.out.array(2);
-    slot.out.bulkText('pong');
-    slot.out.bulk(message ?? Buffer.alloc(0));
-  } else if (message === undefined) slot.out.simple('PONG');
-  else slot.out.bulk(message);
-  slot.complete();
+    respond(slot, ['pong', message ?? '']);
+  } else respond(slot, message ?? PONG);
 }
 
 function echo({ args, slot }: Call) {
-  const [, message] = args;
-  if (message !== undefined) slot.out.bulk(message);
-  slot.complete();
+  respond(slot, args[1]);
 }
 
 function auth({ server, connection, args, slot }: Call) {
-  if (args.length > 3) return refuse(server, slot, 'ERR syntax error');
-  if (args.length === 2 && server.access.users.default.needsNoPassword) return refuse(server, slot, NO_PASSWORD_SET);
+  if (args.length > 3) fail('ERR syntax error');
+  if (args.length === 2 && server.access.users.default.needsNoPassword) fail(NO_PASSWORD_SET);
   const name = args.length === 2 ? DEFAULT_USER : (args[1]?.toString('latin1') ?? '');
   const password = args[args.length - 1] ?? Buffer.alloc(0);
   const answer = (verdict: LoginVerdict) => {
     if (verdict !== 'welcome') return refuse(server, slot, refusalOf(verdict));
-    slot.out.ok();
-    slot.complete();
+    respond(slot, OK);
   };
   const verdict = server.access.logIn(connection, name, password, args[0]?.toString('latin1') ?? '', answer);
   if (verdict !== 'later') answer(verdict);
@@ -58,21 +53,18 @@ function refusalOf(verdict: Exclude<LoginVerdict, 'welcome'>): string {
   return verdict === 'wrong' ? WRONG_PASSWORD : TOO_MANY_LOGINS;
 }
 
-function hello({ server, connection, args, slot }: Call) {
+function hello(call: Call) {
+  const { connection, args } = call;
   // Each AUTH is a login of its own, and all of them run in one turn.
-  if (args.length > HELLO_ARGUMENTS_MAX) {
-    return refuse(server, slot, `ERR HELLO takes at most ${HELLO_ARGUMENTS_MAX - 1} arguments`);
-  }
+  if (args.length > HELLO_ARGUMENTS_MAX) fail(`ERR HELLO takes at most ${HELLO_ARGUMENTS_MAX - 1} arguments`);
   let resp = connection.resp;
   if (args[1] !== undefined) {
-    const version = parseInt64(args[1]);
-    if (version === undefined) return refuse(server, slot, 'ERR Protocol version is not an integer or out of range');
+    const version = integerOf(args[1], 'ERR Protocol version is not an integer or out of range');
     // ioredis looks for NOPROTO, and then uses RESP2.
-    if (version !== 2n && version !== 3n) return refuse(server, slot, 'NOPROTO unsupported protocol version');
+    if (version !== 2n && version !== 3n) fail('NOPROTO unsupported protocol version');
     resp = version === 2n ? 2 : 3;
   }
-  // When the login is decided later, `call` already belongs to another request.
-  takeOptions({ server, connection, args, slot }, 2, resp);
+  takeOptions(call, 2, resp);
 }
 
 /** Applies the options in order, beginning at `from`, as Redis does. So those before a bad one have taken effect. */
@@ -107,29 +99,20 @@ function takeOptions(call: Call, from: number, resp: RespVersion) {
 }
 
 function greet(server: Server, connection: ClientConnection, slot: ReplySlot, resp: RespVersion): void {
-  const out = slot.out;
-  out.resp = resp;
-  out.map(7);
-  out.bulkText('server');
-  out.bulkText('redis');
-  out.bulkText('version');
-  out.bulkText(server.config.announceVersion);
-  out.bulkText('proto');
-  out.integer(resp);
-  out.bulkText('id');
-  out.integer(connection.id);
-  out.bulkText('mode');
-  out.bulkText(announcedMode(server));
-  out.bulkText('role');
-  out.bulkText('master');
-  out.bulkText('modules');
-  out.array(0);
-  slot.complete();
+  slot.out.resp = resp;
+  respond(slot, {
+    server: 'redis',
+    version: server.config.announceVersion,
+    proto: resp,
+    id: connection.id,
+    mode: announcedMode(server),
+    role: 'master',
+    modules: [],
+  });
 }
 
 function quit({ connection, slot }: Call) {
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
   connection.closeAfterReplies();
 }
 
@@ -149,15 +132,12 @@ function reset({ server, connection, slot }: Call) {
   connection.replies.setMode('on', slot);
   server.access.begin(connection.login);
   slot.out.resp = 2;
-  slot.out.simple('RESET');
-  slot.complete();
+  respond(slot, simple('RESET'));
 }
 
 function select({ server, connection, args, slot }: Call) {
-  const db = databaseOf(server, args[1]);
-  connection.selected = db;
-  slot.out.ok();
-  slot.complete();
+  connection.selected = databaseOf(server, args[1]);
+  respond(slot, OK);
 }
 
 export const connectionCommands: readonly CommandRow[] = [

@@ -1,9 +1,10 @@
 /** `CLIENT TRACKING` and its kin: clients that cache keys hear when these change. */
 import type { ClientConnection } from '../../net/connection.js';
 import type { TrackingChoice } from '../../tracking/tracker.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
-import { type Call, type CommandRow, refuse } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
+import { integerOf, keyword } from '../arguments/words.js';
+import type { Call, CommandRow } from '../command.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { binary, OK, respond, setOf } from '../reply.js';
 
 const ONE_REDIRECT = 'ERR A client can only redirect to a single other client';
 const NO_HEIR = 'ERR The client ID you want redirect to does not exist';
@@ -24,8 +25,8 @@ interface TrackingOptions {
   readonly prefixes: readonly string[];
 }
 
-/** The options behind `ON` or `OFF`, or an error. */
-function optionsOf(args: readonly Buffer[], isClient: (id: number) => boolean): TrackingOptions | string {
+/** The options behind `ON` or `OFF`. */
+function optionsOf(args: readonly Buffer[], isClient: (id: number) => boolean): TrackingOptions {
   const words = new Set<string>();
   const prefixes: string[] = [];
   let redirect = 0;
@@ -38,14 +39,13 @@ function optionsOf(args: readonly Buffer[], isClient: (id: number) => boolean): 
       prefixes.push(value.toString('latin1'));
       at++;
     } else if (word === 'REDIRECT' && value !== undefined) {
-      if (redirect !== 0) return ONE_REDIRECT;
-      const id = parseInt64(value);
-      if (id === undefined) return NOT_AN_INTEGER;
+      if (redirect !== 0) fail(ONE_REDIRECT);
+      const id = integerOf(value);
       redirect = Number(id);
-      if (!isClient(redirect)) return NO_HEIR;
+      if (!isClient(redirect)) fail(NO_HEIR);
       at++;
     } else {
-      return SYNTAX_ERROR;
+      fail(SYNTAX_ERROR);
     }
   }
   const choice = {
@@ -87,15 +87,11 @@ function overlaps(a: string, b: string): boolean {
 
 function tracking({ server, connection, args, slot }: Call) {
   const asked = optionsOf(args, (id) => server.clients.byId(id) !== undefined);
-  if (typeof asked === 'string') return refuse(server, slot, asked);
   const word = keyword(args[2]);
-  if (word !== 'ON' && word !== 'OFF') return refuse(server, slot, SYNTAX_ERROR);
+  if (word !== 'ON' && word !== 'OFF') fail(SYNTAX_ERROR);
   const fault = word === 'ON' ? misfit(connection, asked) : undefined;
-  if (fault !== undefined) return refuse(server, slot, fault, 'latin1');
-  const done = (): void => {
-    slot.out.ok();
-    slot.complete();
-  };
+  if (fault !== undefined) fail(fault, 'latin1');
+  const done = (): void => respond(slot, OK);
   if (word === 'OFF') {
     server.tracking.end(connection);
     return done();
@@ -107,38 +103,28 @@ function tracking({ server, connection, args, slot }: Call) {
   });
 }
 
-function caching({ server, connection, args, slot }: Call) {
+function caching({ connection, args, slot }: Call) {
   const { tracker } = connection;
-  if (tracker === undefined) return refuse(server, slot, NOT_TRACKING);
+  if (tracker === undefined) fail(NOT_TRACKING);
   const word = keyword(args[2]);
-  if (word !== 'YES' && word !== 'NO') return refuse(server, slot, SYNTAX_ERROR);
-  if (word === 'YES' && !tracker.choice.isOptIn) return refuse(server, slot, YES_WITHOUT_OPTIN);
-  if (word === 'NO' && !tracker.choice.isOptOut) return refuse(server, slot, NO_WITHOUT_OPTOUT);
+  if (word !== 'YES' && word !== 'NO') fail(SYNTAX_ERROR);
+  if (word === 'YES' && !tracker.choice.isOptIn) fail(YES_WITHOUT_OPTIN);
+  if (word === 'NO' && !tracker.choice.isOptOut) fail(NO_WITHOUT_OPTOUT);
   tracker.isCachingGiven = true;
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 }
 
 function getRedirect({ connection, slot }: Call) {
-  slot.out.integer(connection.tracker?.choice.redirect ?? -1);
-  slot.complete();
+  respond(slot, connection.tracker?.choice.redirect ?? -1);
 }
 
 function trackingInfo({ connection, slot }: Call) {
   const { tracker } = connection;
-  const { out } = slot;
-  const flags = flagsOf(connection);
-  out.map(3);
-  out.bulkText('flags');
-  out.set(flags.length);
-  for (const flag of flags) out.bulkText(flag);
-  out.bulkText('redirect');
-  out.integer(tracker?.choice.redirect ?? -1);
-  out.bulkText('prefixes');
-  const prefixes = [...(tracker?.prefixes ?? [])].sort();
-  out.array(prefixes.length);
-  for (const prefix of prefixes) out.bulk(Buffer.from(prefix, 'latin1'));
-  slot.complete();
+  respond(slot, {
+    flags: setOf(flagsOf(connection)),
+    redirect: tracker?.choice.redirect ?? -1,
+    prefixes: [...(tracker?.prefixes ?? [])].sort().map(binary),
+  });
 }
 
 function flagsOf({ tracker }: ClientConnection): readonly string[] {

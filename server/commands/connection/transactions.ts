@@ -15,14 +15,14 @@ import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { Server } from '../../server.js';
 import { checkKeys } from '../arguments/key-argument.js';
 import { type CommandRow, type Handler, refuse } from '../command.js';
-import { CommandError } from '../command-error.js';
+import { CommandError, fail } from '../command-error.js';
 import { errorOf } from '../errors.js';
 import { Gather } from '../gather.js';
 import { readRow } from '../key-access.js';
 import { hasNewElements, isThere, type KeyMark, markKey, NOTHING, stateOf } from '../key-state.js';
 import { type Program, runProgram, type Steps } from '../program.js';
 import { sendAll } from '../pubsub/publishing.js';
-import { OK } from '../reply.js';
+import { OK, respond } from '../reply.js';
 import { hasUnnamedKeys, keysOf, rowOf } from './transaction-keys.js';
 
 const WITHOUT_MULTI = 'ERR EXEC without MULTI';
@@ -32,18 +32,16 @@ const NO_ONE_STEP: Failure = {
   reason: 'a transaction on strict keys can not have commands that name no key, such as FLUSHDB or KEYS',
 };
 
-const multi: Handler = ({ server, connection, slot }) => {
-  if (connection.transaction !== undefined) return refuse(server, slot, 'ERR MULTI calls can not be nested');
+const multi: Handler = ({ connection, slot }) => {
+  if (connection.transaction !== undefined) fail('ERR MULTI calls can not be nested');
   connection.transaction = new QueuedRequests();
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 };
 
-const discard: Handler = ({ server, connection, slot }) => {
-  if (connection.transaction === undefined) return refuse(server, slot, 'ERR DISCARD without MULTI');
+const discard: Handler = ({ connection, slot }) => {
+  if (connection.transaction === undefined) fail('ERR DISCARD without MULTI');
   connection.endTransaction();
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 };
 
 const exec: Handler = ({ server, connection, args, slot }) => {
@@ -203,16 +201,12 @@ function runAll(
 }
 
 const watch: Handler = (call) => {
-  const { server, connection, slot, args } = call;
-  if (connection.transaction !== undefined) return refuse(server, slot, 'ERR WATCH inside MULTI is not allowed');
+  const { server, connection, args } = call;
+  if (connection.transaction !== undefined) fail('ERR WATCH inside MULTI is not allowed');
   checkKeys(call, 1);
   const { db, selected: number, session, watched } = connection;
   if (!watched.expect(args.slice(1))) {
-    return refuse(
-      server,
-      slot,
-      `ERR a client may watch ${WATCHED_KEYS_MAX} keys of ${WATCHED_BYTES_MAX} bytes at a time`,
-    );
+    fail(`ERR a client may watch ${WATCHED_KEYS_MAX} keys of ${WATCHED_BYTES_MAX} bytes at a time`);
   }
   const gather = new Gather<WatchedKey>(call, args.length - 1, (keys) => {
     for (const key of keys) if (key !== undefined) watched.keys.push(key);
@@ -230,8 +224,7 @@ const watch: Handler = (call) => {
 
 const unwatch: Handler = ({ connection, slot }) => {
   connection.watched = new WatchedKeys();
-  slot.out.ok();
-  slot.complete();
+  respond(slot, OK);
 };
 
 /** Whether a watched key has changed. */

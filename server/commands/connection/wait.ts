@@ -1,52 +1,40 @@
 /** `WAIT` and `WAITAOF`: how many replicas hold the latest writes of this connection, and on how many disks these are. */
 import type { Block } from '../../net/client-state.js';
-import { parseInt64 } from '../arguments/words.js';
-import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
-import { NOT_AN_INTEGER, UNBLOCKED } from '../command-error.js';
-import { refusesFailure } from '../errors.js';
+import { integerOf, parseInt64 } from '../arguments/words.js';
+import { type Call, type CommandRow, finish, type Handler } from '../command.js';
+import { CommandError, fail, UNBLOCKED } from '../command-error.js';
+import { errorOf } from '../errors.js';
+import type { Reply } from '../reply.js';
 
 const wait: Handler = (call) => {
-  const { server, slot, args } = call;
-  const replicas = parseInt64(args[1]);
-  if (replicas === undefined) return refuse(server, slot, NOT_AN_INTEGER);
+  const { args } = call;
+  const replicas = integerOf(args[1]);
   // One more is the node that coordinates.
-  waitForCopies(call, args[2], Number(replicas) + 1, false, (held) => slot.out.integer(Math.max(0, held - 1)));
+  waitForCopies(call, args[2], Number(replicas) + 1, false, (held) => Math.max(0, held - 1));
 };
 
 const waitaof: Handler = (call) => {
-  const { server, slot, args } = call;
-  const local = parseInt64(args[1]);
-  if (local === undefined) return refuse(server, slot, NOT_AN_INTEGER);
-  if (local < 0n || local > 1n) {
-    return refuse(server, slot, 'ERR value is out of range, value must between 0 and 1');
-  }
+  const { args } = call;
+  const local = integerOf(args[1]);
+  if (local < 0n || local > 1n) fail('ERR value is out of range, value must between 0 and 1');
   const replicas = parseInt64(args[2]);
-  if (replicas === undefined || replicas < 0n) {
-    return refuse(server, slot, 'ERR value is out of range, must be positive');
-  }
+  if (replicas === undefined || replicas < 0n) fail('ERR value is out of range, must be positive');
   // No copy is the master's: any of them is the local one, and the others are replicas.
   const copies = replicas === 0n ? Number(local) : Number(replicas) + 1;
-  waitForCopies(call, args[3], copies, true, (held) => {
-    slot.out.array(2);
-    slot.out.integer(Math.min(1, held));
-    slot.out.integer(Math.max(0, held - 1));
-  });
+  waitForCopies(call, args[3], copies, true, (held) => [Math.min(1, held), Math.max(0, held - 1)]);
 };
 
-/** Answers with `writeReply` when there are as many copies, or the time is over. `isSafe`: only those on disks count. */
+/** Answers with `reply` when there are as many copies, or the time is over. `isSafe`: only those on disks count. */
 function waitForCopies(
-  { server, slot, connection }: Call,
+  call: Call,
   timeout: Buffer,
   copies: number,
   isSafe: boolean,
-  writeReply: (held: number) => void,
+  reply: (held: number) => Reply,
 ): void {
-  const timeoutMs = parseInt64(timeout);
-  if (timeoutMs === undefined || timeoutMs < 0n) {
-    const isNumber = timeoutMs !== undefined;
-    refuse(server, slot, isNumber ? 'ERR timeout is negative' : 'ERR timeout is not an integer or out of range');
-    return;
-  }
+  const { server, connection } = call;
+  const timeoutMs = integerOf(timeout, 'ERR timeout is not an integer or out of range');
+  if (timeoutMs < 0n) fail('ERR timeout is negative');
   const block: Block = { end: undefined, mayEnd: true };
   const { requests } = connection;
   requests.suspend();
@@ -63,13 +51,8 @@ function waitForCopies(
   void server.node.heldWrites(connection.own, until, isSafe).then((held) => {
     connection.block = undefined;
     requests.resumeWith(() => {
-      if (block.end === 'error') return refuse(server, slot, UNBLOCKED);
-      if (typeof held !== 'number') {
-        refusesFailure(server, slot, held);
-        return;
-      }
-      writeReply(held);
-      slot.complete();
+      if (block.end === 'error') finish(call, new CommandError(UNBLOCKED));
+      else finish(call, typeof held === 'number' ? reply(held) : errorOf(held));
     });
   });
 }

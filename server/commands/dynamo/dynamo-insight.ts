@@ -5,39 +5,36 @@ import type { Insight } from '../../insight/insight.js';
 import type { KeyQuestion } from '../../insight/key-question.js';
 import { COUNT_DEFAULT, COUNT_MAX } from '../../insight/limits.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
-import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
+import type { Call, CommandRow, Handler } from '../command.js';
+import { fail, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { answerWithReport } from './report-reply.js';
 
 function history(call: Call): void {
-  const { server, slot } = call;
-  const choice = choiceOf(call);
-  if (typeof choice === 'string') refuse(server, slot, choice);
-  else answerWithReport(call, server.insight.history.report(choice));
+  answerWithReport(call, call.server.insight.history.report(choiceOf(call)));
 }
 
-/** The options of `DYNAMO HISTORY`, or the error. */
-function choiceOf({ server, args }: Call): HistoryChoice | string {
+/** The options of `DYNAMO HISTORY`. */
+function choiceOf({ server, args }: Call): HistoryChoice {
   let choice: HistoryChoice = {};
   for (let at = 2; at < args.length; at += 2) {
     const word = keyword(args[at]);
     const value = args.at(at + 1);
-    if (value === undefined) return SYNTAX_ERROR;
+    if (value === undefined) fail(SYNTAX_ERROR);
     if (word === 'SINCE') {
       const sinceMs = parseInt64(value);
-      if (sinceMs === undefined || sinceMs < 0n) return NOT_AN_INTEGER;
+      if (sinceMs === undefined || sinceMs < 0n) fail(NOT_AN_INTEGER);
       choice = { ...choice, sinceMs: Number(sinceMs) };
     } else if (word === 'COMMAND') {
       const name = value.toString('latin1').toLowerCase();
       const isKnown = [...server.commands.withSubcommands()].some(({ fullName }) => fullName === name);
-      if (!isKnown) return "ERR no such command: name it as in 'get' or 'config|set'";
+      if (!isKnown) fail("ERR no such command: name it as in 'get' or 'config|set'");
       choice = { ...choice, command: name };
     } else if (word === 'NODE') {
       const { membership } = server.node;
       const node = [membership.self, ...membership.nodes()].find(({ id }) => id === value.toString('latin1'));
-      if (node === undefined) return 'ERR no such node: name it by its id in CLUSTER NODES';
+      if (node === undefined) fail('ERR no such node: name it by its id in CLUSTER NODES');
       choice = { ...choice, node: node.id };
-    } else return SYNTAX_ERROR;
+    } else fail(SYNTAX_ERROR);
   }
   return choice;
 }
@@ -46,11 +43,9 @@ function choiceOf({ server, args }: Call): HistoryChoice | string {
 function counted(report: (insight: Insight, question: KeyQuestion) => Promise<object>): Handler {
   return (call) => {
     const { server, connection, args, slot } = call;
-    if (args.length > 3) return refuse(server, slot, SYNTAX_ERROR);
+    if (args.length > 3) fail(SYNTAX_ERROR);
     const count = args.length === 2 ? COUNT_DEFAULT : Number(parseInt64(args[2]));
-    if (!(count >= 1 && count <= COUNT_MAX)) {
-      return refuse(server, slot, `ERR count must be a number from 1 to ${COUNT_MAX}`);
-    }
+    if (!(count >= 1 && count <= COUNT_MAX)) fail(`ERR count must be a number from 1 to ${COUNT_MAX}`);
     const { login } = connection;
     const patterns = login.isUnrestricted ? ['*'] : slot.command && readablePatterns(login.user, slot.command, args);
     answerWithReport(call, report(server.insight, { count, patterns: patterns ?? [] }));

@@ -8,6 +8,7 @@ import type { Partition, Slot } from '../../../cluster/ring/slots.js';
 import { type Copy, unionOf } from '../../../cluster/services/inspect-replicas.js';
 import { type Dot, hasSeen, type Sibling, type VersionedObject } from '../../../cluster/version/object.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { type Fields, type Reply, writeReply } from '../reply.js';
 
 /** Enough hex digits of a value's SHA-256 to tell values apart. */
 const HASH_DIGITS = 16;
@@ -32,24 +33,21 @@ export interface Owner {
 /** `owners`: all nodes in the order in which they serve the partition. N, R and W are the present ones. */
 export function writeOwners(out: ReplyBuffer, place: KeyPlace, owners: readonly Owner[]): void {
   const { n, r, w, sloppy } = place.keyspace;
-  out.map(7);
-  writePlace(out, place);
-  for (const [name, value] of Object.entries({ n, r, w })) {
-    out.bulkText(name);
-    out.integer(Math.min(value, place.primaries));
-  }
-  out.bulkText('sloppy');
-  out.boolean(sloppy);
-  out.bulkText('nodes');
-  out.array(owners.length);
-  for (const { member, role, isReachable, isLeaving } of owners) {
-    out.map(5);
-    writeNode(out, member.id, member, role);
-    out.bulkText('reachable');
-    out.boolean(isReachable);
-    out.bulkText('leaving');
-    out.boolean(isLeaving);
-  }
+  const { slot, partition, primaries } = place;
+  writeReply(out, {
+    slot,
+    partition,
+    n: Math.min(n, primaries),
+    r: Math.min(r, primaries),
+    w: Math.min(w, primaries),
+    sloppy,
+    nodes: owners.map(({ member, role, isReachable, isLeaving }) => ({
+      ...nodeFields(member.id, member),
+      role,
+      reachable: isReachable,
+      leaving: isLeaving,
+    })),
+  });
 }
 
 /**
@@ -65,81 +63,39 @@ export function writeVersions(
 ): void {
   const union = unionOf(copies);
   const shown = copies.filter((copy) => copy.role === 'primary' || copy.held !== undefined);
-  const silent = shown.filter(({ held }) => typeof held === 'string');
-  out.map(5);
-  writePlace(out, place);
-  out.bulkText('equal');
-  out.boolean(shown.every(({ held }) => typeof held === 'string' || isSame(held, union)));
-  out.bulkText('unreachable');
-  out.array(silent.length);
-  for (const { id } of silent) out.bulkText(id);
-  out.bulkText('replicas');
-  out.array(shown.length);
-  for (const { id, role, held } of shown) {
-    const object = typeof held === 'string' ? undefined : held;
-    out.map(typeof held === 'string' ? 4 : 8);
-    writeNode(out, id, memberOf(id), role);
-    out.bulkText('state');
-    out.bulkText(typeof held === 'string' ? held : held === undefined ? 'nothing' : 'holds');
-    if (typeof held === 'string') continue;
-    out.bulkText('clock');
-    writeClock(out, object);
-    out.bulkText('siblings');
-    out.array(object?.siblings.length ?? 0);
-    for (const sibling of object?.siblings ?? []) writeSibling(out, sibling, timeOf(sibling.dot.counter));
-    out.bulkText('missing');
-    writeDots(out, notSeen(union, object));
-    out.bulkText('superseded');
-    writeDots(out, notHeld(object, union));
-  }
+  const stateOf = (held: VersionedObject | undefined): Fields => ({
+    state: held === undefined ? 'nothing' : 'holds',
+    clock: new Map(held?.clock),
+    siblings: held?.siblings.map((sibling) => siblingReply(sibling, timeOf(sibling.dot.counter))) ?? [],
+    missing: notSeen(union, held).map(dotText),
+    superseded: notHeld(held, union).map(dotText),
+  });
+  writeReply(out, {
+    slot: place.slot,
+    partition: place.partition,
+    equal: shown.every(({ held }) => typeof held === 'string' || isSame(held, union)),
+    unreachable: shown.filter(({ held }) => typeof held === 'string').map(({ id }) => id),
+    replicas: shown.map(({ id, role, held }) => ({
+      ...nodeFields(id, memberOf(id)),
+      role,
+      ...(typeof held === 'string' ? { state: held } : stateOf(held)),
+    })),
+  });
 }
 
-function writePlace(out: ReplyBuffer, { slot, partition }: KeyPlace): void {
-  out.bulkText('slot');
-  out.integer(slot);
-  out.bulkText('partition');
-  out.integer(partition);
+export function nodeFields(node: NodeId, member: Member | undefined): Fields {
+  return { node, address: member === undefined ? '' : `${member.host}:${member.port}` };
 }
 
-/** Three pairs. */
-function writeNode(out: ReplyBuffer, id: NodeId, member: Member | undefined, role: Role): void {
-  out.bulkText('node');
-  out.bulkText(id);
-  out.bulkText('address');
-  out.bulkText(member === undefined ? '' : `${member.host}:${member.port}`);
-  out.bulkText('role');
-  out.bulkText(role);
-}
-
-function writeClock(out: ReplyBuffer, object: VersionedObject | undefined): void {
-  const entries = [...(object?.clock ?? [])];
-  out.map(entries.length);
-  for (const [actor, counter] of entries) {
-    out.bulkText(actor);
-    out.integer(counter);
-  }
-}
-
-function writeSibling(out: ReplyBuffer, { dot, tombstone, expiryMs, value }: Sibling, writtenMs: number): void {
-  out.map(6);
-  out.bulkText('dot');
-  out.bulkText(dotText(dot));
-  out.bulkText('written');
-  out.bulkText(timeText(writtenMs));
-  out.bulkText('tombstone');
-  out.boolean(tombstone);
-  out.bulkText('expires');
-  if (expiryMs === 0) out.nullBulk();
-  else out.bulkText(timeText(expiryMs));
-  out.bulkText('bytes');
-  out.integer(value.length);
-  out.bulkText('sha256');
-  out.bulkText(createHash('sha256').update(value).digest('hex').slice(0, HASH_DIGITS));
-}
-
-function writeDots(out: ReplyBuffer, dots: readonly Dot[]): void {
-  out.array(dots.length);
-  for (const dot of dots) out.bulkText(dotText(dot));
+function siblingReply({ dot, tombstone, expiryMs, value }: Sibling, writtenMs: number): Reply {
+  return {
+    dot: dotText(dot),
+    written: timeText(writtenMs),
+    tombstone,
+    expires: expiryMs === 0 ? undefined : timeText(expiryMs),
+    bytes: value.length,
+    sha256: createHash('sha256').update(value).digest('hex').slice(0, HASH_DIGITS),
+  };
 }
 
 /** `actor:counter`. */

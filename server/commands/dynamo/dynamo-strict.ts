@@ -9,8 +9,9 @@ import type { Server } from '../../server.js';
 import { keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
-import { SYNTAX_ERROR } from '../command-error.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { refusesFailure } from '../errors.js';
+import { binary, OK, respond } from '../reply.js';
 
 /** Also fields of `INFO`. The places are those that this node leads. */
 export function strictFields({ node }: Server): (readonly [name: string, value: string | number])[] {
@@ -29,23 +30,12 @@ export function strictFields({ node }: Server): (readonly [name: string, value: 
 export function strict({ server, slot, args }: Call): void {
   if (args.length === 2) {
     const { keyspaces, waitsFor } = server.node.strict.figures();
-    const fields = [...strictFields(server), ['waits_for', waitsFor] as const];
-    const { out } = slot;
-    out.map(fields.length + 1);
-    out.bulkText('prefixes');
-    out.array(keyspaces.length);
-    for (const { prefix } of keyspaces) out.bulk(Buffer.from(prefix, 'latin1'));
-    for (const [name, value] of fields) {
-      out.bulkText(name);
-      if (typeof value === 'number') out.integer(value);
-      else out.bulkText(value);
-    }
-    slot.complete();
+    const prefixes = keyspaces.map(({ prefix }) => binary(prefix));
+    respond(slot, { prefixes, ...Object.fromEntries(strictFields(server)), waits_for: waitsFor });
   } else if (args.length === 3 && keyword(args[2]) === 'RESET') {
     void server.node.strict.reset().then((fault) => {
       if (fault !== undefined) return refuse(server, slot, `ERR ${fault}`);
-      slot.out.ok();
-      slot.complete();
+      respond(slot, OK);
     });
   } else {
     refuse(server, slot, SYNTAX_ERROR);
@@ -56,18 +46,13 @@ export function strict({ server, slot, args }: Call): void {
 export function fence(call: Call): void {
   const { server, slot, connection, args } = call;
   const address = keyAt(call, 2);
-  if (!server.node.strict.covers(address)) {
-    refuse(server, slot, 'ERR the key is not in a strict keyspace');
-    return;
-  }
+  if (!server.node.strict.covers(address)) fail('ERR the key is not in a strict keyspace');
   connection.session.get(address, Buffer.from(args[3]), (value, failure, object) => {
     if (refusesFailure(server, slot, failure)) return;
     const nowMs = server.clock.nowMs();
     const [held] = object === undefined ? [] : foldSiblings(decodeObject(object).siblings, nowMs);
     const isThere = held !== undefined && isLive(held, nowMs);
     if (isThere && (held.kind === COLLECTION || held.kind === LARGE)) return refuse(server, slot, WRONG_TYPE);
-    if (isThere && held.value.equals(value)) slot.out.integer(held.dot.counter);
-    else slot.out.nullBulk();
-    slot.complete();
+    respond(slot, isThere && held.value.equals(value) ? held.dot.counter : undefined);
   });
 }

@@ -3,6 +3,8 @@ import type { ExchangeReport } from '../../../cluster/anti-entropy/exchange.js';
 import type { Member } from '../../../cluster/membership/membership.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { type Fields, writeReply } from '../reply.js';
+import { nodeFields } from './dynamo-replies.js';
 
 type MemberOf = (id: NodeId) => Member | undefined;
 
@@ -14,22 +16,13 @@ export function writeSync(out: ReplyBuffer, partitions: readonly PartitionSync[]
   const repaired = partitions.flatMap(({ partition, last }) =>
     last !== undefined && last.pushed + last.pulled + last.failed > 0 ? { partition, last } : [],
   );
-  out.map(5);
-  writeCount(out, 'partitions', partitions.length);
-  writeCount(out, 'built', partitions.filter(({ built }) => built).length);
-  writeCount(
-    out,
-    'keys',
-    partitions.reduce((sum, { keys }) => sum + keys, 0),
-  );
-  writeCount(out, 'compared', partitions.filter(({ last }) => last !== undefined).length);
-  out.bulkText('repaired');
-  out.array(repaired.length);
-  for (const { partition, last } of repaired) {
-    out.map(7);
-    writeCount(out, 'partition', partition);
-    writeExchange(out, last, memberOf);
-  }
+  writeReply(out, {
+    partitions: partitions.length,
+    built: partitions.filter(({ built }) => built).length,
+    keys: partitions.reduce((sum, { keys }) => sum + keys, 0),
+    compared: partitions.filter(({ last }) => last !== undefined).length,
+    repaired: repaired.map(({ partition, last }) => ({ partition, ...exchangeFields(last, memberOf) })),
+  });
 }
 
 /**
@@ -43,42 +36,17 @@ export function writePartitionSync(
   reports: readonly ExchangeReport[],
   memberOf: MemberOf,
 ): void {
-  out.map(5);
-  writeCount(out, 'partition', partition);
-  out.bulkText('built');
-  out.boolean(built);
-  writeCount(out, 'keys', keys);
-  out.bulkText('root');
-  out.bulkText(root);
-  out.bulkText('exchanges');
-  out.array(reports.length);
-  for (const { peer, atMs, partitions, fault } of reports) {
+  const exchanges = reports.map(({ peer, atMs, partitions, fault }) => {
     const totals = partitions.get(partition) ?? { pushed: 0, pulled: 0, failed: 0 };
-    out.map(7);
-    writeExchange(out, { peer, atMs, ...totals }, memberOf);
-    out.bulkText('fault');
-    if (fault === undefined) out.nullBulk();
-    else out.bulkText(fault);
-  }
+    return { ...exchangeFields({ peer, atMs, ...totals }, memberOf), fault };
+  });
+  writeReply(out, { partition, built, keys, root, exchanges });
 }
 
 /**
  * Six pairs: the node, its address, the time, and the numbers of keys sent there, fetched from there, and not repaired.
  */
-function writeExchange(out: ReplyBuffer, last: NonNullable<PartitionSync['last']>, memberOf: MemberOf): void {
-  const member = memberOf(last.peer);
-  out.bulkText('node');
-  out.bulkText(last.peer);
-  out.bulkText('address');
-  out.bulkText(member === undefined ? '' : `${member.host}:${member.port}`);
-  out.bulkText('at');
-  out.bulkText(new Date(last.atMs).toISOString());
-  writeCount(out, 'pushed', last.pushed);
-  writeCount(out, 'pulled', last.pulled);
-  writeCount(out, 'failed', last.failed);
-}
-
-function writeCount(out: ReplyBuffer, name: string, count: number): void {
-  out.bulkText(name);
-  out.integer(count);
+function exchangeFields(exchange: NonNullable<PartitionSync['last']>, memberOf: MemberOf): Fields {
+  const { peer, atMs, pushed, pulled, failed } = exchange;
+  return { ...nodeFields(peer, memberOf(peer)), at: new Date(atMs).toISOString(), pushed, pulled, failed };
 }

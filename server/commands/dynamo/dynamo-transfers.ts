@@ -1,6 +1,7 @@
 import type { Member } from '../../../cluster/membership/membership.js';
 import type { TransferProgress } from '../../../cluster/transfer/progress.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { type Reply, writeReply } from '../reply.js';
 
 /** One entry of `DYNAMO TRANSFERS`: partitions that move to or from one other node. */
 export interface ShownTransfer extends TransferProgress {
@@ -15,16 +16,10 @@ export interface ShownTransfer extends TransferProgress {
  * forgotten.
  */
 export function writeTransfers(out: ReplyBuffer, transfers: readonly ShownTransfer[]): void {
-  out.array(transfers.length);
-  for (const fields of transfers.map(transferFields)) {
-    out.map(fields.length);
-    for (const [name, value] of fields) {
-      out.bulkText(name);
-      if (value === null) out.nullBulk();
-      else if (typeof value === 'number') out.integer(Math.round(value));
-      else out.bulkText(value);
-    }
-  }
+  const shown = (value: string | number | null): Reply =>
+    typeof value === 'number' ? Math.round(value) : (value ?? undefined);
+  const rows = transfers.map((one) => new Map(transferFields(one).map(([name, value]) => [name, shown(value)])));
+  writeReply(out, rows);
 }
 
 export function transferFields(transfer: ShownTransfer): [name: string, value: string | number | null][] {

@@ -9,9 +9,10 @@ import type { Server } from '../../server.js';
 import { followSubcommand } from '../admin/replicaof.js';
 import { checkKey } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
-import { answerChange, elasticOf, STANDS_ALONE } from '../cluster/elastic.js';
-import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from '../command.js';
-import { wrongArity } from '../command-error.js';
+import { answerChange, changeableMembership } from '../cluster/elastic.js';
+import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
+import { fail, wrongArity } from '../command-error.js';
+import { OK, respond } from '../reply.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { empty, fill } from './dynamo-fill.js';
 import { writeHints } from './dynamo-hints.js';
@@ -68,11 +69,8 @@ function versions(call: Call): void {
 function databases({ server, slot }: Call): void {
   const known = server.node.databases;
   const count = server.config.databases;
-  slot.out.array(2);
-  slot.out.bulkText(`${known.swapStamp}`);
-  slot.out.array(count);
-  for (let db = 0; db < count; db++) slot.out.bulkText(`${known.flushedUpTo(known.stored(db))}`);
-  slot.complete();
+  const flushStamps = Array.from({ length: count }, (_, db) => `${known.flushedUpTo(known.stored(db))}`);
+  respond(slot, [`${known.swapStamp}`, flushStamps]);
 }
 
 function hints({ server, slot }: Call): void {
@@ -93,21 +91,13 @@ function hints({ server, slot }: Call): void {
 
 /** Answers before anything is handed over: that may take hours, and the process ends with it. Asked twice it is under way. */
 function leave({ server, slot }: Call): void {
-  const membership = elasticOf(server);
-  if (membership === undefined) {
-    refuse(server, slot, STANDS_ALONE);
-    return;
-  }
+  const membership = changeableMembership(server);
   const state = membership.state();
   if (state === 'leaving') {
-    slot.out.ok();
-    slot.complete();
+    respond(slot, OK);
     return;
   }
-  if (state !== 'member') {
-    refuse(server, slot, `ERR this node is ${STATE_WORDS[state]}`);
-    return;
-  }
+  if (state !== 'member') fail(`ERR this node is ${STATE_WORDS[state]}`);
   void answerChange(server, slot, membership.leave());
 }
 
@@ -122,10 +112,7 @@ function transfers({ server, slot }: Call): void {
 function syncAll({ server: { node }, slot }: Call): void {
   const deliverable = node.hints.byTarget().filter(({ target }) => node.isReachable(target));
   const hintCount = deliverable.reduce((sum, { count }) => sum + count, node.hints.loaded ? 0 : 1);
-  void node.antiEntropy.compareWithAll().then((unfinished) => {
-    slot.out.integer(unfinished + hintCount);
-    slot.complete();
-  });
+  void node.antiEntropy.compareWithAll().then((unfinished) => respond(slot, unfinished + hintCount));
 }
 
 function sync(call: Call): void {
@@ -139,10 +126,7 @@ function sync(call: Call): void {
     slot.complete();
     return;
   }
-  if (args.length > 3) {
-    refuse(server, slot, wrongArity('dynamo|sync'));
-    return;
-  }
+  if (args.length > 3) fail(wrongArity('dynamo|sync'));
   if (argument.toString('latin1').toUpperCase() === 'ALL') {
     syncAll(call);
     return;
@@ -150,8 +134,7 @@ function sync(call: Call): void {
   const { partitionCount } = membership.ring();
   const number = parseInt64(argument);
   if (number === undefined || number < 0n || number >= BigInt(partitionCount)) {
-    refuse(server, slot, `ERR partition must be a number from 0 to ${partitionCount - 1}`);
-    return;
+    fail(`ERR partition must be a number from 0 to ${partitionCount - 1}`);
   }
   const partition = Number(number) as Partition;
   void antiEntropy.exchangeNow(partition).then((reports) => {

@@ -4,10 +4,10 @@ import { fixedText, withoutZeros } from '../../resp/number-text.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR } from '../command-error.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
+import { onParsed } from '../parsed-row.js';
 import { type Adding, addingRow } from '../sorted-sets/adding.js';
-import { onMembers } from '../sorted-sets/on-members.js';
 import { distanceBetween } from './distances.js';
 import { geohashText, type Position, positionOf, scoreOf } from './geohash.js';
 import { readPosition, readUnit } from './place-arguments.js';
@@ -15,16 +15,15 @@ import { readPosition, readUnit } from './place-arguments.js';
 const OPTIONS: ReadonlySet<string> = new Set(['NX', 'XX', 'CH']);
 const COST = 'O(N) where N is the number of members requested.';
 
-function readPlaces(args: readonly Buffer[]): string | Adding {
+function readPlaces(args: readonly Buffer[]): Adding {
   const options = new Set<string>();
   let at = 2;
   for (; at < args.length && OPTIONS.has(keyword(args[at])); at++) options.add(keyword(args[at]));
-  if ((args.length - at) % 3 !== 0 || (options.has('NX') && options.has('XX'))) return SYNTAX_ERROR;
+  if ((args.length - at) % 3 !== 0 || (options.has('NX') && options.has('XX'))) fail(SYNTAX_ERROR);
   const members: Member[] = [];
   for (; at < args.length; at += 3) {
     const [east, north, name] = args.slice(at, at + 3) as [Buffer, Buffer, Buffer];
     const position = readPosition(east, north);
-    if (typeof position === 'string') return position;
     members.push({ name: name.toString('latin1'), score: scoreOf(position) });
   }
   return { options, members };
@@ -49,15 +48,11 @@ export function writeDistance(out: ReplyBuffer, metres: number, unit: number): v
 /** `GEOADD`, `GEODIST`, `GEOHASH`, `GEOPOS`. */
 export const placeCommands: readonly CommandRow[] = [
   addingRow({ name: 'geoadd', summary: 'Add places to a sorted set, or move them' }, readPlaces),
-  onMembers<{ readonly unit: number }>({
+  onParsed(SORTED_SET, {
     name: 'geodist',
     summary: 'Get the distance between two places of a sorted set',
-    read([, , , , word, ...more]) {
-      if (more.length > 0) return SYNTAX_ERROR;
-      const unit = word === undefined ? 1 : readUnit(word);
-      return typeof unit === 'string' ? unit : { unit };
-    },
-    run(members, { args, out }, { unit }) {
+    parse: (args) => (args.length > 5 ? fail(SYNTAX_ERROR) : args.length === 4 ? 1 : readUnit(args[4])),
+    run(members, unit, { args, out }) {
       const [from, to] = [positionIn(members, args[2] as Buffer), positionIn(members, args[3] as Buffer)];
       if (from === undefined || to === undefined) out.nullBulk();
       else writeDistance(out, distanceBetween(from, to), unit);

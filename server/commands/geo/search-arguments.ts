@@ -1,8 +1,8 @@
 /** Reads what the commands search for. Redis looks at the key first, and at the options one after the other. */
 import type { SortedSet } from '../../collections/sorted-set.js';
 import { parseDouble } from '../arguments/double.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
+import { integerOf, keyword } from '../arguments/words.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
 import type { Position } from './geohash.js';
 import { readPosition, readUnit } from './place-arguments.js';
 import { positionIn } from './places.js';
@@ -45,18 +45,12 @@ type Size = Omit<Shape, 'center'> & { readonly unit: number };
 interface Option {
   /** How many words follow, at least. */
   readonly words: number;
-  /** Returns the text of an error. `words` are all that follow. A number: it has taken so many more than `words` says. */
-  read(draft: Draft, words: readonly Buffer[], members: SortedSet): string | number | undefined;
+  /** `words` are all that follow. If it returns a number, it has taken so many more than `words` says. */
+  read(draft: Draft, words: readonly Buffer[], members: SortedSet): unknown;
 }
 
-function flag(set: (draft: Draft) => void): Option {
-  return {
-    words: 0,
-    read(draft) {
-      set(draft);
-      return undefined;
-    },
-  };
+function flag(read: (draft: Draft) => void): Option {
+  return { words: 0, read };
 }
 
 const OPTIONS: Readonly<Record<string, Option>> = {
@@ -75,11 +69,9 @@ const OPTIONS: Readonly<Record<string, Option>> = {
   COUNT: {
     words: 1,
     read(draft, [count]) {
-      const number = parseInt64(count as Buffer);
-      if (number === undefined) return NOT_AN_INTEGER;
-      if (number <= 0n) return 'ERR COUNT must be > 0';
+      const number = integerOf(count);
+      if (number <= 0n) fail('ERR COUNT must be > 0');
       draft.countMax = Number(number);
-      return undefined;
     },
   },
 };
@@ -88,33 +80,34 @@ const CENTER_AND_SIZE: Readonly<Record<string, Option>> = {
   FROMMEMBER: {
     words: 1,
     read(draft, [name], members) {
-      if (draft.centerBy !== undefined && draft.centerBy !== 'member') return SYNTAX_ERROR;
+      if (draft.centerBy !== undefined && draft.centerBy !== 'member') fail(SYNTAX_ERROR);
       draft.centerBy = 'member';
-      return readMember(draft, name as Buffer, members);
+      readMember(draft, name, members);
     },
   },
   FROMLONLAT: {
     words: 2,
     read(draft, [east, north]) {
-      if (draft.centerBy !== undefined && draft.centerBy !== 'position') return SYNTAX_ERROR;
+      if (draft.centerBy !== undefined && draft.centerBy !== 'position') fail(SYNTAX_ERROR);
       draft.centerBy = 'position';
-      return readCenter(draft, east as Buffer, north as Buffer);
+      draft.center = readPosition(east, north);
     },
   },
   BYRADIUS: {
     words: 2,
-    read: (draft, words) => (draft.size && draft.size.radius === undefined ? SYNTAX_ERROR : readRadius(draft, words)),
+    read: (draft, words) =>
+      draft.size && draft.size.radius === undefined ? fail(SYNTAX_ERROR) : readRadius(draft, words),
   },
   BYBOX: {
     words: 3,
-    read: (draft, words) => (draft.size && !isBox(draft.size) ? SYNTAX_ERROR : readBox(draft, words)),
+    read: (draft, words) => (draft.size && !isBox(draft.size) ? fail(SYNTAX_ERROR) : readBox(draft, words)),
   },
   // Of Valkey.
   BYPOLYGON: {
     words: 1,
     read(draft, words) {
       const isOther = draft.size !== undefined && draft.size.corners === undefined;
-      return isOther || (draft.centerBy ?? 'polygon') !== 'polygon' ? SYNTAX_ERROR : readPolygon(draft, words);
+      return isOther || (draft.centerBy ?? 'polygon') !== 'polygon' ? fail(SYNTAX_ERROR) : readPolygon(draft, words);
     },
   },
 };
@@ -124,7 +117,6 @@ const storing = (words: number, storesDistances: boolean): Option => ({
   read(draft) {
     draft.isStored = true;
     draft.storesDistances = storesDistances;
-    return undefined;
   },
 });
 
@@ -144,11 +136,7 @@ function optionsOf({ center, stores }: SearchForm): Readonly<Record<string, Opti
  * Reads `key [middle radius unit] [options]` from `args[1]` on. `members` are those of the key. Undefined: it is missing, and all else is
  * right.
  */
-export function readSearch(
-  args: readonly Buffer[],
-  members: SortedSet,
-  form: SearchForm,
-): SearchWish | string | undefined {
+export function readSearch(args: readonly Buffer[], members: SortedSet, form: SearchForm): SearchWish | undefined {
   const draft: Draft = {
     center: undefined,
     centerBy: undefined,
@@ -160,27 +148,22 @@ export function readSearch(
     isStored: form.stores === 'always',
     shows: new Set(),
   };
-  const error = readFirst(draft, args, members, form) ?? readOptions(draft, args, members, form);
-  if (error !== undefined) return error;
+  readFirst(draft, args, members, form);
+  readOptions(draft, args, members, form);
   const { center, size, countMax = Number.POSITIVE_INFINITY, ...rest } = draft;
   if (members.size === 0) return undefined;
-  if (center === undefined || size === undefined) return SYNTAX_ERROR;
+  if (center === undefined || size === undefined) fail(SYNTAX_ERROR);
   const { unit, ...shape } = size;
   return { ...rest, countMax, unit, shape: { center, ...shape } };
 }
 
 /** The middle and the radius, where they are no options. */
-function readFirst(
-  draft: Draft,
-  [, , first, second, third, fourth]: readonly Buffer[],
-  members: SortedSet,
-  { center }: SearchForm,
-): string | undefined {
-  if (center === 'options') return undefined;
-  const [one, two, three] = [first, second, third] as [Buffer, Buffer, Buffer];
-  if (center === 'position') return readCenter(draft, one, two) ?? readRadius(draft, [three, fourth as Buffer]);
-  // Redis does not look at the radius if there is no key.
-  return members.size === 0 ? undefined : (readMember(draft, one, members) ?? readRadius(draft, [two, three]));
+function readFirst(draft: Draft, args: readonly Buffer[], members: SortedSet, { center }: SearchForm): void {
+  // Redis does not look at the radius around a member if there is no key.
+  if (center === 'options' || (center === 'member' && members.size === 0)) return;
+  if (center === 'position') draft.center = readPosition(args[2], args[3]);
+  else readMember(draft, args[2], members);
+  readRadius(draft, args.slice(FIRST_OPTION[center] - 2));
 }
 
 /** The position of the key under which an option stores the result. Of several, the last one counts. */
@@ -198,66 +181,54 @@ export function storePositionIn(args: readonly Buffer[], form: SearchForm): numb
 /** By where the middle stands. */
 export const FIRST_OPTION = { options: 2, member: 5, position: 6 };
 
-function readOptions(draft: Draft, args: readonly Buffer[], members: SortedSet, form: SearchForm): string | undefined {
+function readOptions(draft: Draft, args: readonly Buffer[], members: SortedSet, form: SearchForm): void {
   const options = optionsOf(form);
   for (let at = FIRST_OPTION[form.center]; at < args.length; at++) {
     const option = options[keyword(args[at])];
-    if (option === undefined || at + option.words >= args.length) return SYNTAX_ERROR;
+    if (option === undefined || at + option.words >= args.length) fail(SYNTAX_ERROR);
     const outcome = option.read(draft, args.slice(at + 1), members);
-    if (typeof outcome === 'string') return outcome;
-    at += option.words + (outcome ?? 0);
+    at += option.words + (typeof outcome === 'number' ? outcome : 0);
   }
   if (draft.isStored && draft.shows.size > 0) {
     const what = form.stores === 'always' ? 'GEOSEARCHSTORE' : 'STORE option in GEORADIUS';
-    return `ERR ${what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options`;
+    fail(`ERR ${what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options`);
   }
   const name = args[0]?.toString('latin1');
   if (form.center === 'options' && draft.centerBy === undefined) {
-    return `ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for ${name}`;
+    fail(`ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for ${name}`);
   }
   if (form.center === 'options' && draft.size === undefined) {
-    return `ERR exactly one of BYRADIUS and BYBOX can be specified for ${name}`;
+    fail(`ERR exactly one of BYRADIUS and BYBOX can be specified for ${name}`);
   }
-  return draft.takesAny && draft.countMax === undefined ? 'ERR the ANY argument requires COUNT argument' : undefined;
+  if (draft.takesAny && draft.countMax === undefined) fail('ERR the ANY argument requires COUNT argument');
 }
 
-function readCenter(draft: Draft, east: Buffer, north: Buffer): string | undefined {
-  const position = readPosition(east, north);
-  if (typeof position === 'string') return position;
-  draft.center = position;
-  return undefined;
-}
-
-function readMember(draft: Draft, name: Buffer, members: SortedSet): string | undefined {
+function readMember(draft: Draft, name: Buffer, members: SortedSet): void {
   draft.center = positionIn(members, name);
-  return draft.center === undefined && members.size > 0 ? 'ERR could not decode requested zset member' : undefined;
+  if (draft.center === undefined && members.size > 0) fail('ERR could not decode requested zset member');
 }
 
 function isBox(size: Size | undefined): boolean {
   return size !== undefined && size.radius === undefined && size.corners === undefined;
 }
 
-function readRadius(draft: Draft, [length, word]: readonly Buffer[]): string | undefined {
-  const number = parseDouble(length as Buffer);
-  if (number === undefined) return 'ERR need numeric radius';
-  if (number < 0) return 'ERR radius cannot be negative';
-  const unit = readUnit(word as Buffer);
-  if (typeof unit === 'string') return unit;
+function readRadius(draft: Draft, [length, word]: readonly Buffer[]): void {
+  const number = parseDouble(length);
+  if (number === undefined) fail('ERR need numeric radius');
+  if (number < 0) fail('ERR radius cannot be negative');
+  const unit = readUnit(word);
   const radius = number * unit;
   draft.size = { radius, halfWidth: radius, halfHeight: radius, unit };
-  return undefined;
 }
 
 /** Returns how many words there are behind the first one. */
-function readPolygon(draft: Draft, [first, ...words]: readonly Buffer[]): string | number {
-  const count = parseInt64(first as Buffer);
-  if (count === undefined) return 'ERR invalid number of vertices';
-  if (count < 3n || count * 2n > words.length) return 'ERR GEOSEARCH BYPOLYGON must have at least 3 vertices';
+function readPolygon(draft: Draft, [first, ...words]: readonly Buffer[]): number {
+  const count = integerOf(first, 'ERR invalid number of vertices');
+  if (count < 3n || count * 2n > words.length) fail('ERR GEOSEARCH BYPOLYGON must have at least 3 vertices');
   const used = Number(count) * 2;
   const corners: Position[] = [];
   for (let at = 0; at < used; at += 2) {
-    const corner = readPosition(words[at] as Buffer, words[at + 1] as Buffer);
-    if (typeof corner === 'string') return corner;
+    const corner = readPosition(words[at], words[at + 1]);
     corners.push(corner);
   }
   const { center, ...size } = polygonOf(corners);
@@ -267,13 +238,11 @@ function readPolygon(draft: Draft, [first, ...words]: readonly Buffer[]): string
   return used;
 }
 
-function readBox(draft: Draft, [across, up, word]: readonly Buffer[]): string | undefined {
-  const [width, height] = [parseDouble(across as Buffer), parseDouble(up as Buffer)];
-  if (width === undefined) return 'ERR need numeric width';
-  if (height === undefined) return 'ERR need numeric height';
-  if (width < 0 || height < 0) return 'ERR height or width cannot be negative';
-  const unit = readUnit(word as Buffer);
-  if (typeof unit === 'string') return unit;
+function readBox(draft: Draft, [across, up, word]: readonly Buffer[]): void {
+  const [width, height] = [parseDouble(across), parseDouble(up)];
+  if (width === undefined) fail('ERR need numeric width');
+  if (height === undefined) fail('ERR need numeric height');
+  if (width < 0 || height < 0) fail('ERR height or width cannot be negative');
+  const unit = readUnit(word);
   draft.size = { halfWidth: (width / 2) * unit, halfHeight: (height / 2) * unit, unit };
-  return undefined;
 }

@@ -4,7 +4,7 @@ import { SORTED_SET } from '../../collections/sorted-set.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { checkKeys } from '../arguments/key-argument.js';
 import type { CommandRow, Handler } from '../command.js';
-import { fail } from '../command-error.js';
+import { CommandError, caught } from '../command-error.js';
 import { readCollection } from '../key-access.js';
 import { onKey } from '../on-key.js';
 import { runAtomically } from '../program.js';
@@ -35,8 +35,8 @@ function searchRow(name: string, summary: string, form: SearchForm): CommandRow 
     // Each place is compared with every corner of a polygon.
     takesMany: undefined,
     run(members, { args, out }) {
-      const wish = readSearch(args, members, form);
-      if (typeof wish === 'string') return wish;
+      const wish = caught(() => readSearch(args, members, form));
+      if (wish instanceof CommandError) return wish.text;
       if (wish === undefined) out.array(0);
       else writePlaces(out, placesAround(members, wish), wish);
       return undefined;
@@ -57,7 +57,6 @@ function storing(
     runAtomically(call, [target, source], function* (tx) {
       const members = yield* readCollection(server, tx, source, [SORTED_SET]);
       const wish = readSearch(args, members, form);
-      if (typeof wish === 'string') fail(wish);
       const found = wish === undefined ? [] : placesAround(members, wish);
       const scored = found.map(({ name, score, distance }) =>
         wish?.storesDistances ? { name, score: distance / wish.unit } : { name, score },

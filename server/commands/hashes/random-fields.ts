@@ -4,25 +4,19 @@ import { replyFault } from '../../collections/reply-fault.js';
 import { eachOf } from '../../collections/work.js';
 import { readDraw } from '../arguments/draw-arguments.js';
 import type { CommandRow } from '../command.js';
-import { onKey } from '../on-key.js';
+import { onParsed } from '../parsed-row.js';
 import { writeField, writeValue } from './write-fields.js';
 
 const OPTION = 'WITHVALUES';
 
 /** `HRANDFIELD`. */
 export const randomFieldCommands: readonly CommandRow[] = [
-  onKey(HASH, {
+  onParsed(HASH, {
     name: 'hrandfield',
     complexity: 'O(N) where N is the number of fields returned.',
     summary: 'Get random fields of a hash. With a negative count they may repeat',
-    check(args) {
-      const draw = readDraw(args, OPTION);
-      return typeof draw === 'string' ? draw : undefined;
-    },
-    *run(hash, { args, out }) {
-      const draw = readDraw(args, OPTION);
-      if (typeof draw === 'string') return draw;
-      const { count, showsValues } = draw;
+    parse: (args) => readDraw(args, OPTION),
+    *run(hash, { count, showsValues }, { out }) {
       const fields = yield* drawn(hash, count ?? 1);
       if (count === undefined) {
         const [field] = fields;

@@ -1,5 +1,6 @@
 import type { Server } from '../../server.js';
 import type { Call, CommandRow } from '../command.js';
+import { respond, verbatim } from '../reply.js';
 import { healingSection } from './info-healing.js';
 import { measuredSections } from './info-measured.js';
 import { memberSections } from './info-membership.js';
@@ -41,10 +42,7 @@ function info(call: Call) {
   const { server, connection, args, slot } = call;
   const asked = args.slice(1).map((name) => name.toString());
   // `INFO` counts keys and commands, so the connection's earlier commands must have ended.
-  connection.requests.runAlone(slot, () => {
-    slot.out.verbatim('txt', infoText(server, asked));
-    slot.complete();
-  });
+  connection.requests.runAlone(slot, () => respond(slot, verbatim(infoText(server, asked))));
 }
 
 export const infoCommands: readonly CommandRow[] = [

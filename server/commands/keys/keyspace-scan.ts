@@ -13,8 +13,9 @@ import type { Server } from '../../server.js';
 import { filterOf, INVALID_CURSOR, parseCursor, parseScanOptions } from '../arguments/scan-arguments.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
-import { SYNTAX_ERROR } from '../command-error.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { refusesFailure } from '../errors.js';
+import { binary, respond } from '../reply.js';
 import { isToldOfNode, isToldOfNodeBy } from '../scan-scope.js';
 import { shownType } from '../shown-sibling.js';
 
@@ -36,12 +37,12 @@ const scan: Handler = (call) => runScan(call, call.args);
 
 /** `CLUSTERSCAN`: it would be `SCAN` here, if there were no `SLOT`. */
 const clusterScan: Handler = (call) => {
-  const { server, slot, args } = call;
+  const { args } = call;
   const at = args.findIndex((word, index) => index > 1 && index % 2 === 0 && keyword(word) === 'SLOT');
   if (at < 0) return runScan(call, args, 'cluster');
   const wanted = args[at + 1] && parseInt64(args[at + 1]);
   if (wanted === undefined || wanted < 0n || wanted >= SLOT_COUNT) {
-    return refuse(server, slot, args.length === at + 1 ? SYNTAX_ERROR : 'ERR Invalid or out of range slot');
+    fail(args.length === at + 1 ? SYNTAX_ERROR : 'ERR Invalid or out of range slot');
   }
   runScan(call, args.toSpliced(at, 2), Number(wanted) as Slot);
 };
@@ -50,15 +51,9 @@ const clusterScan: Handler = (call) => {
 function runScan(call: Call, args: readonly Buffer[], of?: Slot | 'cluster'): void {
   const { server, slot, connection } = call;
   const cursor = parseCursor(args[1]);
-  if (cursor === undefined) {
-    refuse(server, slot, INVALID_CURSOR);
-    return;
-  }
+  if (cursor === undefined) fail(INVALID_CURSOR);
   const options = parseScanOptions(args, 2, 'keys', cursor === 0 ? COUNT_FIRST : COUNT_MAX);
-  if (typeof options === 'string') {
-    refuse(server, slot, options);
-    return;
-  }
+  if (typeof options === 'string') fail(options);
   const place = placeOf(cursor, server.node.routes.partitionCount);
   if (place === undefined) {
     writeScan(slot, undefined, []);
@@ -105,15 +100,7 @@ async function keysOfType(
 }
 
 function writeScan(slot: ReplySlot, next: ScanPlace | undefined, keys: readonly string[]): void {
-  slot.out.array(2);
-  slot.out.bulkText(String(cursorOf(next)));
-  writeKeys(slot, keys);
-  slot.complete();
-}
-
-function writeKeys(slot: ReplySlot, keys: readonly string[]): void {
-  slot.out.array(keys.length);
-  for (const key of keys) slot.out.bulk(Buffer.from(key, 'latin1'));
+  respond(slot, [String(cursorOf(next)), keys.map(binary)]);
 }
 
 const keys: Handler = ({ server, slot, connection, args }) => {
@@ -168,9 +155,7 @@ const randomKey: Handler = ({ server, slot, connection }) => {
     void server.node.walk.someKeys(connection.db).then((found) => {
       if (refusesWalk(server, slot, found)) return;
       const key = found[Math.floor(Math.random() * found.length)];
-      if (key === undefined) slot.out.nullBulk();
-      else slot.out.bulk(Buffer.from(key, 'latin1'));
-      slot.complete();
+      respond(slot, key && binary(key));
     });
   });
 };

@@ -3,22 +3,17 @@
 import { hasSameBytes } from '../../../cluster/short-bytes.js';
 import { LIST } from '../../collections/list.js';
 import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
+import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
-import { type IndexRange, itemRange } from '../strings/index-range.js';
+import { onParsed } from '../parsed-row.js';
+import { itemRange } from '../strings/index-range.js';
 import { positionCommand } from './positions.js';
 
-/** The error for indexes that are none. */
-function checkRange(args: readonly Buffer[]): string | undefined {
-  return rangeOf(args, 0) === 'none' ? NOT_AN_INTEGER : undefined;
-}
-
-/** The range of `LRANGE key start stop`. */
-function rangeOf(args: readonly Buffer[], length: number): IndexRange | undefined | 'none' {
-  const [start, stop] = [parseInt64(args[2]), parseInt64(args[3])];
-  return start === undefined || stop === undefined ? 'none' : itemRange(start, stop, length);
+/** The indexes of `LRANGE key start stop`. */
+function parseRange(args: readonly Buffer[]): [start: bigint, stop: bigint] {
+  return [integerOf(args[2]), integerOf(args[3])];
 }
 
 export const listCommands: readonly CommandRow[] = [
@@ -42,14 +37,14 @@ export const listCommands: readonly CommandRow[] = [
       return undefined;
     },
   }),
-  onKey(LIST, {
+  onParsed(LIST, {
     name: 'lrange',
     complexity: 'O(N) where N is the number of elements in the specified range.',
     summary: 'Get the values between two indexes of a list',
-    check: checkRange,
-    *run(list, { args, out }) {
-      const range = rangeOf(args, list.size);
-      if (range === undefined || range === 'none') {
+    parse: parseRange,
+    *run(list, [start, stop], { out }) {
+      const range = itemRange(start, stop, list.size);
+      if (range === undefined) {
         out.array(0);
         return undefined;
       }
@@ -117,14 +112,14 @@ export const listCommands: readonly CommandRow[] = [
       return undefined;
     },
   }),
-  onKey(LIST, {
+  onParsed(LIST, {
     name: 'ltrim',
     complexity: 'O(N) where N is the number of elements to be removed by the operation.',
     summary: 'Keep only the values between two indexes of a list',
-    check: checkRange,
-    *run(list, { args, out }) {
-      const range = rangeOf(args, list.size);
-      const { first, last } = range === undefined || range === 'none' ? { first: list.size, last: list.size } : range;
+    parse: parseRange,
+    *run(list, [start, stop], { out }) {
+      const range = itemRange(start, stop, list.size);
+      const { first, last } = range === undefined ? { first: list.size, last: list.size } : range;
       yield* list.popSome(false, list.size - 1 - last);
       yield* list.popSome(true, first);
       out.ok();

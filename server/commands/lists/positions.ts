@@ -6,8 +6,9 @@ import { LIST, type List } from '../../collections/list.js';
 import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
-import { onKey } from '../on-key.js';
+import { fail, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
+import { onParsed } from '../parsed-row.js';
+import { writeReply } from '../reply.js';
 
 const ZERO_RANK =
   "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list";
@@ -23,20 +24,20 @@ interface Search {
   readonly most: number;
 }
 
-function searchOf(args: readonly Buffer[]): Search | string {
+function searchOf(args: readonly Buffer[]): Search {
   let rank = 1n;
   let count: bigint | undefined;
   let most = 0n;
   for (let at = 3; at < args.length; at += 2) {
     const word = keyword(args[at]);
-    if (!['RANK', 'COUNT', 'MAXLEN'].includes(word) || at + 1 === args.length) return SYNTAX_ERROR;
+    if (!['RANK', 'COUNT', 'MAXLEN'].includes(word) || at + 1 === args.length) fail(SYNTAX_ERROR);
     const given = parseInt64(args[at + 1]);
     if (word === 'RANK') {
-      if (given === undefined) return NOT_AN_INTEGER;
-      if (given === 0n) return ZERO_RANK;
+      if (given === undefined) fail(NOT_AN_INTEGER);
+      if (given === 0n) fail(ZERO_RANK);
       rank = given;
     } else {
-      if (given === undefined || given < 0n) return `ERR ${word} can't be negative`;
+      if (given === undefined || given < 0n) fail(`ERR ${word} can't be negative`);
       if (word === 'COUNT') count = given;
       else most = given;
     }
@@ -65,29 +66,21 @@ function* search(list: List, { rank, isBack, count, most }: Search, wanted: Buff
   return found;
 }
 
-function* answerPositions(list: List, { args, out }: KeyCall): Work<string | undefined> {
-  const wanted = searchOf(args);
-  if (typeof wanted === 'string') return wanted;
+function* answerPositions(list: List, wanted: Search, { args, out }: KeyCall): Work<undefined> {
   const found = yield* search(list, wanted, args[2]);
   if (wanted.count !== undefined) {
     out.array(found.length);
     yield* eachOf(found, (index) => out.integer(index));
-  } else if (found[0] === undefined) {
-    out.nullBulk();
   } else {
-    out.integer(found[0]);
+    writeReply(out, found[0]);
   }
-  return undefined;
 }
 
-export const positionCommand: CommandRow = onKey(LIST, {
+export const positionCommand: CommandRow = onParsed(LIST, {
   name: 'lpos',
   complexity:
     'O(N) where N is the number of elements in the list, for the average case. When searching for elements near the head or the tail of the list, or when the MAXLEN option is provided, the command may run in constant time.',
   summary: 'Find a value in a list. Returns its index, or several with COUNT',
-  check(args) {
-    const wanted = searchOf(args);
-    return typeof wanted === 'string' ? wanted : undefined;
-  },
+  parse: searchOf,
   run: answerPositions,
 });

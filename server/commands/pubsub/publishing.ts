@@ -2,6 +2,7 @@ import type { ChannelKind } from '../../../cluster/messages/topics.js';
 import type { Outgoing } from '../../net/transaction.js';
 import type { Server } from '../../server.js';
 import type { CommandRow, Handler } from '../command.js';
+import { respond } from '../reply.js';
 
 const NOTHING = Buffer.alloc(0);
 
@@ -16,15 +17,13 @@ function publishing(kind: ChannelKind): Handler {
     const message = args[2] ?? NOTHING;
     if (connection.outbox !== undefined) {
       connection.outbox.push({ kind, channel, message });
-      slot.out.integer(messages.receivers(kind, channel));
-      slot.complete();
+      respond(slot, messages.receivers(kind, channel));
       return;
     }
     const publish = (): void => {
       // First the message: a client that has subscribed itself gets it before the reply, as in Redis.
       const receivers = messages.publish(kind, channel, message);
-      slot.out.integer(receivers);
-      slot.complete();
+      respond(slot, receivers);
     };
     if (connection.replies.isFirst(slot) && !messages.isFull) publish();
     else connection.requests.runAlone(slot, () => messages.whenRoom(publish));

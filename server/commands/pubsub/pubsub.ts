@@ -2,7 +2,9 @@
 import type { ChannelKind, TopicKind } from '../../../cluster/messages/topics.js';
 import { compileExactGlob } from '../../catalogue/glob.js';
 import { isOfNodes } from '../../events/wanted-events.js';
-import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from '../command.js';
+import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
+import { fail } from '../command-error.js';
+import { binary, respond } from '../reply.js';
 import { isToldOfNode } from '../scan-scope.js';
 import { HELP_ROW, subcommandFault } from '../subcommand-help.js';
 
@@ -17,14 +19,12 @@ function namesOf({ server, connection }: Call, kind: TopicKind): ReadonlySet<str
 
 function channels(kind: ChannelKind): Handler {
   return (call) => {
-    const { server, args, slot } = call;
+    const { args, slot } = call;
     const [, , pattern] = args;
-    if (args.length > 3) return refuse(server, slot, subcommandFault(args), 'latin1');
+    if (args.length > 3) fail(subcommandFault(args), 'latin1');
     const matches = pattern === undefined ? () => true : compileExactGlob(pattern.toString('latin1'));
     const names = [...namesOf(call, kind)].filter(matches);
-    slot.out.array(names.length);
-    for (const name of names) slot.out.bulk(Buffer.from(name, 'latin1'));
-    slot.complete();
+    respond(slot, names.map(binary));
   };
 }
 
@@ -32,21 +32,15 @@ function counts(kind: ChannelKind): Handler {
   return ({ server, connection, args, slot }) => {
     const { node, subscribers } = server;
     const isOfNode = isToldOfNode(server, connection);
-    const names = args.slice(2);
-    slot.out.array(2 * names.length);
-    for (const name of names) {
+    const pairs = args.slice(2).flatMap((name) => {
       const topic = { kind, name: name.toString('latin1') };
-      slot.out.bulk(name);
-      slot.out.integer(subscribers.countOf(topic) + (isOfNode ? 0 : node.messages.countElsewhere(topic)));
-    }
-    slot.complete();
+      return [name, subscribers.countOf(topic) + (isOfNode ? 0 : node.messages.countElsewhere(topic))];
+    });
+    respond(slot, pairs);
   };
 }
 
-const countPatterns: Handler = (call) => {
-  call.slot.out.integer(namesOf(call, 'pattern').size);
-  call.slot.complete();
-};
+const countPatterns: Handler = (call) => respond(call.slot, namesOf(call, 'pattern').size);
 
 const PER_CHANNEL = 'O(N) where N is the number of active channels of the cluster';
 const PER_NAME = 'O(N) where N is the number of names';

@@ -6,9 +6,9 @@ import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
 import { NOT_A_FLOAT, parseDouble } from '../arguments/double.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR } from '../command-error.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
-import { onMembers } from './on-members.js';
+import { onParsed } from '../parsed-row.js';
 
 const NOT_A_NUMBER = 'ERR resulting score is not a number (NaN)';
 const OPTIONS: ReadonlySet<string> = new Set(['NX', 'XX', 'GT', 'LT', 'CH', 'INCR']);
@@ -22,22 +22,22 @@ export interface Adding {
   readonly members: readonly Member[];
 }
 
-function readAdding(args: readonly Buffer[], isIncrement = false): string | Adding {
+function readAdding(args: readonly Buffer[], isIncrement = false): Adding {
   let options = isIncrement ? ONLY_INCR : NO_OPTIONS;
   let at = 2;
   for (; at < args.length && args[at][0] >= LETTER_A && OPTIONS.has(keyword(args[at])); at++)
     options = new Set(options).add(keyword(args[at]));
   const words = args.length - at;
-  if (words === 0 || words % 2 !== 0) return SYNTAX_ERROR;
-  if (options.has('NX') && options.has('XX')) return 'ERR XX and NX options at the same time are not compatible';
+  if (words === 0 || words % 2 !== 0) fail(SYNTAX_ERROR);
+  if (options.has('NX') && options.has('XX')) fail('ERR XX and NX options at the same time are not compatible');
   if (options.size > 1 && ['GT', 'LT', 'NX'].filter((option) => options.has(option)).length > 1) {
-    return 'ERR GT, LT, and/or NX options at the same time are not compatible';
+    fail('ERR GT, LT, and/or NX options at the same time are not compatible');
   }
-  if (options.has('INCR') && words > 2) return 'ERR INCR option supports a single increment-element pair';
+  if (options.has('INCR') && words > 2) fail('ERR INCR option supports a single increment-element pair');
   const members: Member[] = [];
   for (; at < args.length; at += 2) {
     const score = parseDouble(args[at] as Buffer);
-    if (score === undefined) return NOT_A_FLOAT;
+    if (score === undefined) fail(NOT_A_FLOAT);
     members.push({ name: textOf(args[at + 1]), score });
   }
   return { options, members };
@@ -55,13 +55,13 @@ function newScore(held: number | undefined, score: number, options: ReadonlySet<
 /** A command that gives members the scores that `read` finds in its arguments. */
 export function addingRow(
   row: Pick<CommandRow, 'name' | 'summary'>,
-  read: (args: readonly Buffer[]) => string | Adding,
+  read: (args: readonly Buffer[]) => Adding,
 ): CommandRow {
-  return onMembers<Adding>({
+  return onParsed(SORTED_SET, {
     ...row,
     complexity: COST,
-    read,
-    *run(members, { out }, { options, members: given }) {
+    parse: read,
+    *run(members, { options, members: given }, { out }) {
       let [added, changed, last] = [0, 0, undefined as number | undefined];
       for (let at = 0; at < given.length; at++) {
         const { name, score } = given[at];

@@ -3,10 +3,10 @@
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { KeyFunction } from '../../collections/key-type.js';
 import { type Member, SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
+import { readPopCount } from '../arguments/multiple-pop.js';
+import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR } from '../command-error.js';
-import { onMembers } from './on-members.js';
+import { onParsed } from '../parsed-row.js';
 import { writeMembers } from './write-members.js';
 
 export const POPPING_COST =
@@ -20,17 +20,12 @@ function* popped(members: SortedSet, isMax: boolean, most: number): Work<readonl
 }
 
 function popRow(name: string, summary: string, isMax: boolean): CommandRow {
-  return onMembers<{ readonly count: number | undefined }>({
+  return onParsed(SORTED_SET, {
     name,
     complexity: POPPING_COST,
     summary,
-    read([, , given, ...more]) {
-      if (more.length > 0) return SYNTAX_ERROR;
-      if (given === undefined) return { count: undefined };
-      const count = parseInt64(given) ?? -1n;
-      return count < 0n ? 'ERR value is out of range, must be positive' : { count: Number(count) };
-    },
-    *run(members, { out }, { count }) {
+    parse: readPopCount,
+    *run(members, count, { out }) {
       const found = yield* popped(members, isMax, count ?? 1);
       if (count !== undefined) {
         yield* writeMembers(out, found, true);

@@ -1,9 +1,9 @@
 import { workNow } from '../../../cluster/collections/key-command.js';
 import { replyFault } from '../../collections/reply-fault.js';
-import type { Member, SortedSet } from '../../collections/sorted-set.js';
-import { type Draw, readDraw } from '../arguments/draw-arguments.js';
+import { type Member, SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
+import { readDraw } from '../arguments/draw-arguments.js';
 import type { CommandRow } from '../command.js';
-import { onMembers } from './on-members.js';
+import { onParsed } from '../parsed-row.js';
 import { membersOf } from './sections.js';
 import { writeMembers } from './write-members.js';
 
@@ -32,12 +32,12 @@ function lot(end: number): number {
 
 /** `ZRANDMEMBER`. */
 export const randomMemberCommands: readonly CommandRow[] = [
-  onMembers<Draw>({
+  onParsed(SORTED_SET, {
     name: 'zrandmember',
     complexity: 'O(N) where N is the number of members returned.',
     summary: 'Get random members of a sorted set. With a negative count they may repeat',
-    read: (args) => readDraw(args, 'WITHSCORES'),
-    *run(members, { out }, { count, showsValues }) {
+    parse: (args) => readDraw(args, 'WITHSCORES'),
+    *run(members, { count, showsValues }, { out }) {
       if (count !== undefined) {
         const found = drawn(members, count);
         const fault = count < 0 ? replyFault(found.map(({ name }) => name.length)) : undefined;

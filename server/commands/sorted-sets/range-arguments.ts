@@ -1,8 +1,8 @@
 /** Reads which members a command is about: by rank, score or name. */
 import type { SortedSet } from '../../collections/sorted-set.js';
 import { parseBound } from '../arguments/double.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
+import { integerOf, keyword } from '../arguments/words.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { type Bounds, type Limit, NO_LIMIT, type Section, sectionOfRanks, sectionWithin } from './sections.js';
 
 const OPEN = 40; // (
@@ -22,7 +22,7 @@ export interface RangeWish {
 }
 
 /** Reads `key min max [options]` from `args[1]` on. */
-export function readRange(args: readonly Buffer[], form: RangeForm, mayShowScores = true): string | RangeWish {
+export function readRange(args: readonly Buffer[], form: RangeForm, mayShowScores = true): RangeWish {
   let { by, isBack } = form;
   let limit = NO_LIMIT;
   let showsScores = false;
@@ -31,16 +31,14 @@ export function readRange(args: readonly Buffer[], form: RangeForm, mayShowScore
     if (word === 'WITHSCORES' && mayShowScores) {
       showsScores = true;
     } else if (word === 'LIMIT' && at + 2 < args.length) {
-      const [offset, count] = [parseInt64(args[at + 1] as Buffer), parseInt64(args[at + 2] as Buffer)];
-      if (offset === undefined || count === undefined) return NOT_AN_INTEGER;
-      limit = { offset: Number(offset), count: Number(count) };
+      limit = { offset: Number(integerOf(args[at + 1])), count: Number(integerOf(args[at + 2])) };
       at += 2;
     } else if (word === 'REV' && isBack === undefined) {
       isBack = true;
     } else if ((word === 'BYLEX' || word === 'BYSCORE') && by === undefined) {
       by = word === 'BYLEX' ? 'name' : 'score';
     } else {
-      return SYNTAX_ERROR;
+      fail(SYNTAX_ERROR);
     }
   }
   return rangeOf(args, { by: by ?? 'rank', isBack: isBack ?? false }, limit, showsScores);
@@ -51,31 +49,28 @@ function rangeOf(
   { by, isBack }: Required<RangeForm>,
   limit: Limit,
   showsScores: boolean,
-): string | RangeWish {
-  if (first === undefined || last === undefined) return SYNTAX_ERROR;
+): RangeWish {
+  if (first === undefined || last === undefined) fail(SYNTAX_ERROR);
   if (by === 'rank') {
     if (limit.count !== NO_LIMIT.count) {
-      return 'ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX';
+      fail('ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX');
     }
     const ranks = readRanks(first, last);
-    if (typeof ranks === 'string') return ranks;
     return { section: (members) => sectionOfRanks(members, ...ranks, isBack), showsScores };
   }
-  if (by === 'name' && showsScores) return 'ERR syntax error, WITHSCORES not supported in combination with BYLEX';
+  if (by === 'name' && showsScores) fail('ERR syntax error, WITHSCORES not supported in combination with BYLEX');
   const bounds = (by === 'score' ? readScores : readNames)(isBack ? last : first, isBack ? first : last);
-  if (typeof bounds === 'string') return bounds;
   return { section: (members) => sectionWithin(members, bounds, isBack, limit), showsScores };
 }
 
-export function readRanks(first: Buffer, last: Buffer): string | readonly [first: number, last: number] {
-  const [from, to] = [parseInt64(first), parseInt64(last)];
-  return from === undefined || to === undefined ? NOT_AN_INTEGER : [Number(from), Number(to)];
+export function readRanks(first: Buffer, last: Buffer): readonly [first: number, last: number] {
+  return [Number(integerOf(first)), Number(integerOf(last))];
 }
 
 /** Bounds such as `5`, `(5` (without 5 itself) and `-inf`. */
-export function readScores(min: Buffer, max: Buffer): string | Bounds {
+export function readScores(min: Buffer, max: Buffer): Bounds {
   const [low, high] = [min, max].map((bound) => parseBound(bound[0] === OPEN ? bound.subarray(1) : bound));
-  if (low === undefined || high === undefined) return 'ERR min or max is not a float';
+  if (low === undefined || high === undefined) fail('ERR min or max is not a float');
   return {
     isBelow: min[0] === OPEN ? ({ score }) => score <= low : ({ score }) => score < low,
     isAbove: max[0] === OPEN ? ({ score }) => score >= high : ({ score }) => score > high,
@@ -84,9 +79,9 @@ export function readScores(min: Buffer, max: Buffer): string | Bounds {
 }
 
 /** Bounds such as `[a`, `(a` (without `a` itself), `-` and `+`. */
-export function readNames(min: Buffer, max: Buffer): string | Bounds {
+export function readNames(min: Buffer, max: Buffer): Bounds {
   const [low, high] = [readName(min), readName(max)];
-  if (low === undefined || high === undefined) return 'ERR min or max not valid string range item';
+  if (low === undefined || high === undefined) fail('ERR min or max not valid string range item');
   return {
     isBelow: ({ name }) => low.end === 'last' || (low.end === undefined && isOutside(name < low.name, name, low)),
     isAbove: ({ name }) => high.end === 'first' || (high.end === undefined && isOutside(name > high.name, name, high)),

@@ -1,7 +1,6 @@
 import { SORTED_SET } from '../../collections/sorted-set.js';
 import { keyAt } from '../arguments/key-argument.js';
 import type { CommandRow, Handler } from '../command.js';
-import { fail } from '../command-error.js';
 import { readCollection } from '../key-access.js';
 import { runAtomically } from '../program.js';
 import { AS_SCORED, replaceKey } from '../replace-key.js';
@@ -11,7 +10,6 @@ import { membersOf } from './sections.js';
 const store: Handler = (call) => {
   const { server, args } = call;
   const wish = readRange(args.slice(1), {}, false);
-  if (typeof wish === 'string') fail(wish);
   const [target, source] = [keyAt(call, 1), keyAt(call, 2)];
   runAtomically(call, [target, source], function* (tx) {
     const members = yield* readCollection(server, tx, source, [SORTED_SET]);

@@ -1,9 +1,9 @@
 /** Commands that give, count or remove members by rank, score or name. */
 
-import type { SortedSet } from '../../collections/sorted-set.js';
+import { SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
 import type { CommandRow } from '../command.js';
-import { onMembers } from './on-members.js';
-import { type RangeForm, type RangeWish, readNames, readRange, readRanks, readScores } from './range-arguments.js';
+import { onParsed } from '../parsed-row.js';
+import { type RangeForm, readNames, readRange, readRanks, readScores } from './range-arguments.js';
 import { type Bounds, membersOf, type Section, sectionOfRanks, sectionWithin } from './sections.js';
 import { writeMembers } from './write-members.js';
 
@@ -11,14 +11,14 @@ const COST = 'O(log(N)+M) where N is the number of members in the sorted set and
 const COUNT_COST = 'O(log(N)) where N is the number of members in the sorted set.';
 
 type Named = Pick<CommandRow, 'name' | 'summary'>;
-type ReadBounds = (min: Buffer, max: Buffer) => string | Bounds;
+type ReadBounds = (min: Buffer, max: Buffer) => Bounds;
 
 function rangeRow(row: Named, form: RangeForm): CommandRow {
-  return onMembers<RangeWish>({
+  return onParsed(SORTED_SET, {
     ...row,
     complexity: `${COST} returned.`,
-    read: (args) => readRange(args, form),
-    *run(members, { out }, { section, showsScores }) {
+    parse: (args) => readRange(args, form),
+    *run(members, { section, showsScores }, { out }) {
       if (members.size === 0) out.array(0);
       else yield* writeMembers(out, yield* membersOf(members, section(members)), showsScores);
       return undefined;
@@ -27,11 +27,11 @@ function rangeRow(row: Named, form: RangeForm): CommandRow {
 }
 
 function countRow(row: Named, read: ReadBounds): CommandRow {
-  return onMembers<Bounds>({
+  return onParsed(SORTED_SET, {
     ...row,
     complexity: COUNT_COST,
-    read: ([, , min, max]) => read(min as Buffer, max as Buffer),
-    run(members, { out }, bounds) {
+    parse: ([, , min, max]) => read(min as Buffer, max as Buffer),
+    run(members, bounds, { out }) {
       out.integer(sectionWithin(members, bounds).count);
       return undefined;
     },
@@ -40,12 +40,12 @@ function countRow(row: Named, read: ReadBounds): CommandRow {
 
 type FindSection = (members: SortedSet) => Section;
 
-function removalRow(row: Named, read: (min: Buffer, max: Buffer) => string | FindSection): CommandRow {
-  return onMembers<FindSection>({
+function removalRow(row: Named, read: (min: Buffer, max: Buffer) => FindSection): CommandRow {
+  return onParsed(SORTED_SET, {
     ...row,
     complexity: `${COST} removed.`,
-    read: ([, , min, max]) => read(min as Buffer, max as Buffer),
-    *run(members, { out }, find) {
+    parse: ([, , min, max]) => read(min as Buffer, max as Buffer),
+    *run(members, find, { out }) {
       const { rank, count } = find(members);
       yield* members.removeAt(rank, count);
       out.integer(count);
@@ -54,16 +54,16 @@ function removalRow(row: Named, read: (min: Buffer, max: Buffer) => string | Fin
   });
 }
 
-function within(read: ReadBounds): (min: Buffer, max: Buffer) => string | FindSection {
+function within(read: ReadBounds): (min: Buffer, max: Buffer) => FindSection {
   return (min, max) => {
     const bounds = read(min, max);
-    return typeof bounds === 'string' ? bounds : (members) => sectionWithin(members, bounds);
+    return (members) => sectionWithin(members, bounds);
   };
 }
 
-function betweenRanks(first: Buffer, last: Buffer): string | FindSection {
+function betweenRanks(first: Buffer, last: Buffer): FindSection {
   const ranks = readRanks(first, last);
-  return typeof ranks === 'string' ? ranks : (members) => sectionOfRanks(members, ...ranks, false);
+  return (members) => sectionOfRanks(members, ...ranks, false);
 }
 
 /** `ZRANGE` and its kin, `ZCOUNT`, `ZLEXCOUNT`, `ZREMRANGEBYRANK`, `ZREMRANGEBYSCORE`, `ZREMRANGEBYLEX`. */

@@ -5,8 +5,8 @@ import { binaryText } from '../../../cluster/short-bytes.js';
 import type { Insertion } from '../../collections/producers.js';
 import { INVALID_ID, LOWEST_ID, parseId, parseOpenId } from '../../collections/stream-id.js';
 import type { Trim, Unacknowledged } from '../../collections/stream-trim.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from '../command-error.js';
+import { integerOf, keyword } from '../arguments/words.js';
+import { fail, SYNTAX_ERROR, wrongArity } from '../command-error.js';
 
 const TWO_STRATEGIES = 'ERR syntax error, MAXLEN and MINID options at the same time are not compatible';
 const LIMIT_ALONE = 'ERR syntax error, LIMIT cannot be used without specifying a trimming strategy';
@@ -32,7 +32,7 @@ const NAMING_WORDS: ReadonlyMap<string, number> = new Map([
 /** `ms`: an id with this time, which is made behind the others. */
 type NewId = 'next' | { readonly ms: bigint } | { readonly id: string };
 
-interface Adding {
+export interface Adding {
   readonly trim: Trim | undefined;
   /** Whether a missing stream stays missing. */
   readonly ifThere: boolean;
@@ -50,36 +50,33 @@ interface Options {
   unacknowledged: Unacknowledged | undefined;
 }
 
-/** Reads `key [NOMKSTREAM] [IDMPAUTO producer | IDMP producer name] [trimming] id field value …`, or returns the text of an error. */
-export function readAdding(args: readonly Buffer[]): Adding | string {
+/** Reads `key [NOMKSTREAM] [IDMPAUTO producer | IDMP producer name] [trimming] id field value …`. */
+export function readAdding(args: readonly Buffer[]): Adding {
   const options: Options = { to: undefined, isRough: false, limit: undefined, unacknowledged: undefined };
   let ifThere = false;
   let named: readonly Buffer[] | undefined;
   let at = 2;
   for (; at < args.length && args[at].length > 1; at++) {
     const end = readOption(args, at, options);
-    if (typeof end === 'string') return end;
     if (end !== undefined) at = end;
     else if (keyword(args[at]) === 'NOMKSTREAM') ifThere = true;
     else {
       const words = wordsOfName(args, at);
       if (words === 0) break;
-      if (named !== undefined) return TWO_NAMES;
+      if (named !== undefined) fail(TWO_NAMES);
       named = args.slice(at + 1, at + 1 + words);
-      const fault = faultInName(named);
-      if (fault !== undefined) return fault;
+      checkName(named);
       at += words;
     }
   }
   const id = at < args.length ? newId(args[at]) : 'next';
-  if (id === undefined) return INVALID_ID;
-  const fault = faultIn(options);
-  if (fault !== undefined) return fault;
-  if (named !== undefined && id !== 'next') return NAMED_WITH_ID;
+  if (id === undefined) fail(INVALID_ID);
+  checkLimit(options);
+  if (named !== undefined && id !== 'next') fail(NAMED_WITH_ID);
   const words = args.length - at - 1;
-  if (words < 2 || words % 2 === 1) return wrongArity('xadd');
+  if (words < 2 || words % 2 === 1) fail(wrongArity('xadd'));
   if (id !== 'next' && 'id' in id && id.id === LOWEST_ID) {
-    return 'ERR The ID specified in XADD must be greater than 0-0';
+    fail('ERR The ID specified in XADD must be greater than 0-0');
   }
   const fieldsAt = at + 1;
   return { trim: trimOf(options), ifThere, id, insertion: named && insertionOf(named, args.slice(fieldsAt)), fieldsAt };
@@ -91,10 +88,10 @@ function wordsOfName(args: readonly Buffer[], at: number): number {
   return args.length - 1 - at >= words ? words : 0;
 }
 
-function faultInName([producer, name]: readonly Buffer[]): string | undefined {
+function checkName([producer, name]: readonly Buffer[]): void {
   const option = name === undefined ? 'IDMPAUTO' : 'IDMP';
-  if (producer?.length === 0) return `ERR syntax error, ${option} requires a non-empty producer ID`;
-  return name?.length === 0 ? 'ERR syntax error, IDMP requires a non-empty idempotent ID' : undefined;
+  if (producer?.length === 0) fail(`ERR syntax error, ${option} requires a non-empty producer ID`);
+  if (name?.length === 0) fail('ERR syntax error, IDMP requires a non-empty idempotent ID');
 }
 
 /** An entry without a name is called by what is in it, in whatever order its fields come. */
@@ -115,22 +112,22 @@ function digestOf(parts: readonly Buffer[]): Buffer {
   return hash.digest();
 }
 
-/** Reads `key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED]`, or returns the text of an error. */
-export function readTrimming(args: readonly Buffer[]): Trim | string {
+/** Reads `key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED]`. */
+export function readTrimming(args: readonly Buffer[]): Trim {
   const options: Options = { to: undefined, isRough: false, limit: undefined, unacknowledged: undefined };
   for (let at = 2; at < args.length; at++) {
     const end = readOption(args, at, options);
-    if (end === undefined) return SYNTAX_ERROR;
-    if (typeof end === 'string') return end;
+    if (end === undefined) fail(SYNTAX_ERROR);
     at = end;
   }
   const trim = trimOf(options);
-  if (trim === undefined && (options.limit ?? 0) === 0) return NO_STRATEGY;
-  return faultIn(options) ?? trim ?? NO_STRATEGY;
+  if (trim === undefined && (options.limit ?? 0) === 0) fail(NO_STRATEGY);
+  checkLimit(options);
+  return trim ?? fail(NO_STRATEGY);
 }
 
-/** Returns the place of the option's last word, or the text of an error. Undefined: no option begins there. */
-function readOption(args: readonly Buffer[], start: number, options: Options): number | string | undefined {
+/** Returns the place of the option's last word. Undefined: no option begins there. */
+function readOption(args: readonly Buffer[], start: number, options: Options): number | undefined {
   const word = keyword(args[start]);
   const more = args.length - 1 - start;
   const unacknowledged = UNACKNOWLEDGED.get(word);
@@ -140,33 +137,30 @@ function readOption(args: readonly Buffer[], start: number, options: Options): n
   }
   if (more === 0) return undefined;
   if (word === 'LIMIT') {
-    const limit = parseInt64(args[start + 1]);
-    if (limit === undefined) return NOT_AN_INTEGER;
-    if (limit < 0n) return 'ERR The LIMIT argument must be >= 0.';
+    const limit = integerOf(args[start + 1]);
+    if (limit < 0n) fail('ERR The LIMIT argument must be >= 0.');
     options.limit = Number(limit);
     return start + 1;
   }
   if (word !== 'MAXLEN' && word !== 'MINID') return undefined;
-  if (options.to !== undefined) return TWO_STRATEGIES;
+  if (options.to !== undefined) fail(TWO_STRATEGIES);
   const sign = more >= 2 ? binaryText(args[start + 1]) : '';
   options.isRough = sign === '~';
   const at = sign === '~' || sign === '=' ? start + 2 : start + 1;
   if (word === 'MINID') {
     const id = parseId(args[at]);
-    if (id === undefined) return INVALID_ID;
+    if (id === undefined) fail(INVALID_ID);
     options.to = { id };
   } else {
-    const length = parseInt64(args[at]);
-    if (length === undefined) return NOT_AN_INTEGER;
-    if (length < 0n) return 'ERR The MAXLEN argument must be >= 0.';
+    const length = integerOf(args[at]);
+    if (length < 0n) fail('ERR The MAXLEN argument must be >= 0.');
     options.to = { length: Number(length) };
   }
   return at;
 }
 
-function faultIn({ to, isRough, limit }: Options): string | undefined {
-  if (limit === undefined || isRough) return undefined;
-  return to === undefined && limit > 0 ? LIMIT_ALONE : LIMIT_EXACT;
+function checkLimit({ to, isRough, limit }: Options): void {
+  if (limit !== undefined && !isRough) fail(to === undefined && limit > 0 ? LIMIT_ALONE : LIMIT_EXACT);
 }
 
 function trimOf({ to, isRough, limit = LIMIT, unacknowledged = 'pending' }: Options): Trim | undefined {

@@ -4,14 +4,17 @@ import type { KeyCall } from '../../collections/key-type.js';
 import { isIdle } from '../../collections/pending-entry.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
 import type { Group } from '../../collections/stream-group.js';
-import { INVALID_ID, idText, LOWEST_ID, parseBound, parseId } from '../../collections/stream-id.js';
+import { INVALID_ID, idText, LOWEST_ID, parseId } from '../../collections/stream-id.js';
 import { entryId } from '../../collections/stream-parts.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { SYNTAX_ERROR } from '../command-error.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
+import { onParsed } from '../parsed-row.js';
+import { writeReply } from '../reply.js';
 import { writeEntry } from './entry-replies.js';
+import { boundOf } from './id-arguments.js';
 import { noGroup } from './pending.js';
 
 /** How many entries `XAUTOCLAIM` takes if it is not told, the most that it may be told, and how many it looks at for each. */
@@ -82,7 +85,7 @@ function writeClaimed(out: ReplyBuffer, claimed: readonly Element[], isJustId: b
   }
 }
 
-/** An idle time that is no number, for `check`. Redis looks at it behind the group for `XCLAIM`. */
+/** An idle time that is no number. Redis looks at it behind the group for `XCLAIM`. */
 function idleOf(args: readonly Buffer[], name: string): number | string {
   const idle = parseInt64(args[4]);
   return idle === undefined ? `ERR Invalid min-idle-time argument for ${name}` : Math.max(0, Number(idle));
@@ -127,12 +130,11 @@ interface Search {
   readonly isJustId: boolean;
 }
 
-/** Reads `idle-ms start [COUNT count] [JUSTID]`, or returns the text of an error. */
-function readSearch(args: readonly Buffer[]): Search | string {
+/** Reads `idle-ms start [COUNT count] [JUSTID]`. */
+function readSearch(args: readonly Buffer[]): Search {
   const idleMs = idleOf(args, 'XAUTOCLAIM');
-  if (typeof idleMs === 'string') return idleMs;
-  const start = parseBound(args[5], true);
-  if (typeof start === 'string') return start;
+  if (typeof idleMs === 'string') fail(idleMs);
+  const start = boundOf(args[5], true);
   let count = COUNT;
   let isJustId = false;
   for (let at = 6; at < args.length; at++) {
@@ -141,28 +143,22 @@ function readSearch(args: readonly Buffer[]): Search | string {
       isJustId = true;
     } else if (word === 'COUNT' && at + 1 < args.length) {
       const given = parseInt64(args[++at]);
-      if (given === undefined || given < 1n || given > COUNT_MAX) return 'ERR COUNT must be > 0';
+      if (given === undefined || given < 1n || given > COUNT_MAX) fail('ERR COUNT must be > 0');
       count = Number(given);
     } else {
-      return SYNTAX_ERROR;
+      fail(SYNTAX_ERROR);
     }
   }
-  return { idleMs, start: start.id, count, isJustId };
+  return { idleMs, start, count, isJustId };
 }
 
-function claimIdle(stream: Stream, { args, out, nowMs }: KeyCall): string | undefined {
-  const search = readSearch(args);
-  if (typeof search === 'string') return search;
+function claimIdle(stream: Stream, search: Search, { args, out, nowMs }: KeyCall): string | undefined {
   const group = stream.group(args[2].toString('latin1'));
   if (group === undefined) return noGroup(args);
   const consumer = args[3].toString('latin1');
   group.seeAgain(consumer, nowMs);
   const { claimed, deleted, next } = takeIdle(stream, group, consumer, search, nowMs);
-  out.array(3);
-  out.bulkText(idText(next));
-  writeClaimed(out, claimed, search.isJustId);
-  out.array(deleted.length);
-  for (const id of deleted) out.bulkText(idText(id));
+  writeReply(out, [idText(next), () => writeClaimed(out, claimed, search.isJustId), deleted.map(idText)]);
   return undefined;
 }
 
@@ -205,14 +201,11 @@ export const claimingCommands: readonly CommandRow[] = [
     summary: 'Give entries that another consumer has not acknowledged to this one',
     run: claim,
   }),
-  onKey(STREAM, {
+  onParsed(STREAM, {
     name: 'xautoclaim',
     complexity: 'O(1) if COUNT is small.',
     summary: 'Give a consumer what others of its group have not acknowledged for some time',
-    check(args) {
-      const search = readSearch(args);
-      return typeof search === 'string' ? search : undefined;
-    },
+    parse: readSearch,
     run: claimIdle,
   }),
 ];

@@ -1,4 +1,5 @@
-import { parseId } from '../../collections/stream-id.js';
+import { parseBound, parseId } from '../../collections/stream-id.js';
+import { fail } from '../command-error.js';
 
 /** The ids from an argument on. Undefined: one of them is none. */
 export function parseIds(args: readonly Buffer[], first: number): string[] | undefined {
@@ -9,4 +10,10 @@ export function parseIds(args: readonly Buffer[], first: number): string[] | und
     ids.push(id);
   }
   return ids;
+}
+
+/** One end of a range of ids. */
+export function boundOf(argument: Buffer, isStart: boolean): string {
+  const bound = parseBound(argument, isStart);
+  return typeof bound === 'string' ? fail(bound) : bound.id;
 }

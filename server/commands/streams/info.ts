@@ -11,6 +11,7 @@ import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type CommandRow, runSubcommand } from '../command.js';
 import { NOT_AN_INTEGER } from '../command-error.js';
+import { binary, type Fields, type Reply, writeReply } from '../reply.js';
 import { HELP_ROW, subcommandFault } from '../subcommand-help.js';
 import { firstOf, writeEntries, writeEntry } from './entry-replies.js';
 import { onSubkey } from './on-subkey.js';
@@ -21,28 +22,6 @@ const COUNT = 10;
 const ENTRIES_A_NODE = 100;
 /** When a consumer was active that was never given anything. */
 const NEVER = -1;
-
-type Writer = (out: ReplyBuffer) => void;
-
-/** Writes a map: names, and what writes their values. */
-function writeMap(out: ReplyBuffer, values: Readonly<Record<string, number | string | undefined | Writer>>): void {
-  const pairs = Object.entries(values);
-  out.map(pairs.length);
-  for (const [name, value] of pairs) {
-    out.bulkText(name);
-    if (value === undefined) out.nullBulk();
-    else if (typeof value === 'number') out.integer(value);
-    else if (typeof value === 'string') out.bulk(Buffer.from(value, 'latin1'));
-    else value(out);
-  }
-}
-
-function listOf<T>(items: readonly T[], write: (out: ReplyBuffer, item: T) => void): Writer {
-  return (out) => {
-    out.array(items.length);
-    for (const item of items) write(out, item);
-  };
-}
 
 /** Returns how many items of each list `FULL` shows; 0: all. Undefined: not the whole is wanted. Or the text of an error. */
 function readFull(args: readonly Buffer[]): number | string | undefined {
@@ -81,80 +60,67 @@ function writeStream(stream: Stream, { args, out, nowMs }: KeyCall): string | un
   };
   const groups = stream.groups();
   if (count === undefined) {
-    const entryAt = (rank: number): Writer | undefined => {
+    const entryAt = (rank: number): Reply => {
       const [entry] = firstOf(stream.from(rank), 1);
       return entry && ((to) => writeEntry(to, entry));
     };
-    const ends = { 'first-entry': entryAt(0), 'last-entry': entryAt(length - 1) };
-    writeMap(out, { ...known, groups: groups.length, ...ends });
+    writeReply(out, { ...known, groups: groups.length, 'first-entry': entryAt(0), 'last-entry': entryAt(length - 1) });
     return undefined;
   }
   const most = count || Number.POSITIVE_INFINITY;
-  writeMap(out, {
+  writeReply(out, {
     ...known,
-    entries: (to) => writeEntries(to, firstOf(stream.from(0), most)),
-    groups: listOf(groups, (to, group) => writeWholeGroup(to, stream, group, most)),
+    entries: (to: ReplyBuffer) => writeEntries(to, firstOf(stream.from(0), most)),
+    groups: groups.map((group) => wholeGroup(stream, group, most)),
   });
   return undefined;
 }
 
-function writeWholeGroup(out: ReplyBuffer, stream: Stream, group: Group, most: number): void {
-  writeMap(out, {
-    name: group.name,
-    'last-delivered-id': idText(group.lastId),
-    'entries-read': group.entriesRead,
-    lag: lagOf(stream, group),
+function wholeGroup(stream: Stream, group: Group, most: number): Reply {
+  const ownerOf = ({ consumer }: Pending): Reply => binary(consumer?.name ?? '');
+  return {
+    name: binary(group.name),
+    ...progressOf(stream, group),
     'pel-count': group.pending.size,
     'nacked-count': group.delivered.released,
-    pending: listOf(firstOf(group.pending, most), (to, pending) => {
-      to.array(4);
-      to.bulkText(idText(pending.id));
-      to.bulk(Buffer.from(pending.consumer?.name ?? '', 'latin1'));
-      writeDelivery(to, pending);
-    }),
-    consumers: listOf(group.consumers(), (to, { name, seenMs, activeMs, pending }) =>
-      writeMap(to, {
-        name,
-        'seen-time': seenMs,
-        'active-time': activeMs || NEVER,
-        'pel-count': pending.size,
-        pending: listOf(firstOf(pending, most), (inner, one) => {
-          inner.array(3);
-          inner.bulkText(idText(one.id));
-          writeDelivery(inner, one);
-        }),
-      }),
-    ),
-  });
+    pending: firstOf(group.pending, most).map((one) => [idText(one.id), ownerOf(one), ...deliveryOf(one)]),
+    consumers: group.consumers().map(({ name, seenMs, activeMs, pending }) => ({
+      name: binary(name),
+      'seen-time': seenMs,
+      'active-time': activeMs || NEVER,
+      'pel-count': pending.size,
+      pending: firstOf(pending, most).map((one) => [idText(one.id), ...deliveryOf(one)]),
+    })),
+  };
 }
 
-function writeDelivery(out: ReplyBuffer, { consumer, deliveredMs, count }: Pending): void {
-  out.integer(consumer === undefined ? 0 : deliveredMs);
-  out.integer(deliveries(count));
+function progressOf(stream: Stream, group: Group): Fields {
+  return { 'last-delivered-id': idText(group.lastId), 'entries-read': group.entriesRead, lag: lagOf(stream, group) };
+}
+
+function deliveryOf({ consumer, deliveredMs, count }: Pending): Reply[] {
+  return [consumer === undefined ? 0 : deliveredMs, deliveries(count)];
 }
 
 function writeGroups(stream: Stream, { out }: KeyCall): undefined {
-  listOf(stream.groups(), (to, group) =>
-    writeMap(to, {
-      name: group.name,
-      consumers: group.consumers().length,
-      pending: group.pending.size,
-      'last-delivered-id': idText(group.lastId),
-      'entries-read': group.entriesRead,
-      lag: lagOf(stream, group),
-    }),
-  )(out);
+  const groups = stream.groups().map((group) => ({
+    name: binary(group.name),
+    consumers: group.consumers().length,
+    pending: group.pending.size,
+    ...progressOf(stream, group),
+  }));
+  writeReply(out, groups);
 }
 
 function writeConsumers(stream: Stream, { args, out, nowMs }: KeyCall): string | undefined {
   const [key, , name] = args.slice(1).map((word) => word.toString('latin1'));
   const group = stream.group(name ?? '');
   if (group === undefined) return `NOGROUP No such consumer group '${name}' for key name '${key}'`;
-  const write = (to: ReplyBuffer, { name: consumer, pending, seenMs, activeMs }: Consumer): void => {
+  const describe = ({ name: consumer, pending, seenMs, activeMs }: Consumer): Reply => {
     const inactive = activeMs === 0 ? NEVER : Math.max(0, nowMs - activeMs);
-    writeMap(to, { name: consumer, pending: pending.size, idle: Math.max(0, nowMs - seenMs), inactive });
+    return { name: binary(consumer), pending: pending.size, idle: Math.max(0, nowMs - seenMs), inactive };
   };
-  listOf(group.consumers(), write)(out);
+  writeReply(out, group.consumers().map(describe));
   return undefined;
 }
 

@@ -3,24 +3,16 @@
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { KeyCall } from '../../collections/key-type.js';
 import { STREAM, type Stream } from '../../collections/stream.js';
-import {
-  HIGHEST_ID,
-  INVALID_ID,
-  idAt,
-  idText,
-  idWithin,
-  LOWEST_ID,
-  parseBound,
-  parseId,
-} from '../../collections/stream-id.js';
+import { HIGHEST_ID, INVALID_ID, idAt, idText, idWithin, LOWEST_ID, parseId } from '../../collections/stream-id.js';
 import { countToTrim, type Trim, trimStream } from '../../collections/stream-trim.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
+import { integerOf, keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
-import { onKey, parsingOnce } from '../on-key.js';
-import { readAdding, readTrimming } from './add-arguments.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { onKey } from '../on-key.js';
+import { onParsed } from '../parsed-row.js';
+import { type Adding, readAdding, readTrimming } from './add-arguments.js';
 import { writeFirst } from './entry-replies.js';
-import { parseIds } from './id-arguments.js';
+import { boundOf, parseIds } from './id-arguments.js';
 
 const EXHAUSTED = 'ERR The stream has exhausted the last possible ID, unable to add more items';
 const NOT_BEHIND = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
@@ -28,12 +20,11 @@ const NOT_BEHIND = 'ERR The ID specified in XADD is equal or smaller than the ta
 const TOO_LARGE = 'ERR Elements are too large to be stored';
 const NO_SUCH_KEY = 'ERR no such key';
 
-const parseAdd = parsingOnce(readAdding);
-const parseTrim = parsingOnce(readTrimming);
-
-function add(stream: Stream, { args, out, nowMs, place }: KeyCall): string | undefined | Work<undefined> {
-  const adding = parseAdd(args);
-  if (typeof adding === 'string') return adding;
+function add(
+  stream: Stream,
+  adding: Adding,
+  { args, out, nowMs, place }: KeyCall,
+): string | undefined | Work<undefined> {
   const { id: given, ifThere, trim, fieldsAt, insertion } = adding;
   if (ifThere && stream.size === 0) {
     out.nullBulk();
@@ -68,33 +59,27 @@ interface Range {
   readonly count: number | undefined;
 }
 
-/** Reads `key start end [COUNT count]`, or returns the text of an error. */
-function readRange(args: readonly Buffer[], isBack: boolean): Range | string {
-  const start = parseBound(args[isBack ? 3 : 2], true);
-  if (typeof start === 'string') return start;
-  const end = parseBound(args[isBack ? 2 : 3], false);
-  if (typeof end === 'string') return end;
+/** Reads `key start end [COUNT count]`. */
+function readRange(args: readonly Buffer[], isBack: boolean): Range {
+  const start = boundOf(args[isBack ? 3 : 2], true);
+  const end = boundOf(args[isBack ? 2 : 3], false);
   let count: number | undefined;
   for (let at = 4; at < args.length; at += 2) {
-    if (keyword(args[at]) !== 'COUNT' || at + 1 === args.length) return SYNTAX_ERROR;
-    const given = parseInt64(args[at + 1]);
-    if (given === undefined) return NOT_AN_INTEGER;
+    if (keyword(args[at]) !== 'COUNT' || at + 1 === args.length) fail(SYNTAX_ERROR);
+    const given = integerOf(args[at + 1]);
     count = Math.max(0, Number(given));
   }
-  return { start: start.id, end: end.id, count };
+  return { start, end, count };
 }
 
 function ranging(name: string, isBack: boolean, summary: string): CommandRow {
-  return onKey(STREAM, {
+  return onParsed(STREAM, {
     name,
     complexity:
       'O(N) with N being the number of elements being returned. If N is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1).',
     summary,
-    check: faultOf((args) => readRange(args, isBack)),
-    run(stream, { args, out }) {
-      const range = readRange(args, isBack);
-      if (typeof range === 'string') return range;
-      const { start, end, count } = range;
+    parse: (args) => readRange(args, isBack),
+    run(stream, { start, end, count }, { out }) {
       if (stream.size === 0) {
         out.array(0);
       } else if (count === 0) {
@@ -115,34 +100,30 @@ interface NewLast {
   readonly deletedId: string | undefined;
 }
 
-/** Reads `key last-id [ENTRIESADDED count] [MAXDELETEDID id]`, or returns the text of an error. */
-function readNewLast(args: readonly Buffer[]): NewLast | string {
+/** Reads `key last-id [ENTRIESADDED count] [MAXDELETEDID id]`. */
+function readNewLast(args: readonly Buffer[]): NewLast {
   const id = parseId(args[2]);
-  if (id === undefined) return INVALID_ID;
+  if (id === undefined) fail(INVALID_ID);
   let added: number | undefined;
   let deletedId: string | undefined;
   for (let at = 3; at < args.length; at += 2) {
     const word = at + 1 < args.length ? keyword(args[at]) : '';
     if (word === 'ENTRIESADDED') {
-      const given = parseInt64(args[at + 1]);
-      if (given === undefined) return NOT_AN_INTEGER;
-      if (given < 0n) return 'ERR entries_added must be positive';
+      const given = integerOf(args[at + 1]);
+      if (given < 0n) fail('ERR entries_added must be positive');
       added = Number(given);
     } else if (word === 'MAXDELETEDID') {
       deletedId = parseId(args[at + 1]);
-      if (deletedId === undefined) return INVALID_ID;
-      if (id < deletedId) return 'ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id';
+      if (deletedId === undefined) fail(INVALID_ID);
+      if (id < deletedId) fail('ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id');
     } else {
-      return SYNTAX_ERROR;
+      fail(SYNTAX_ERROR);
     }
   }
   return { id, added, deletedId };
 }
 
-function setLast(stream: Stream, { args, out }: KeyCall): string | undefined {
-  const last = readNewLast(args);
-  if (typeof last === 'string') return last;
-  const { id, added, deletedId } = last;
+function setLast(stream: Stream, { id, added, deletedId }: NewLast, { out }: KeyCall): string | undefined {
   if (stream.size === 0) return NO_SUCH_KEY;
   if (stream.countUpTo(id) < stream.length) {
     return 'ERR The ID specified in XSETID is smaller than the target stream top item';
@@ -155,16 +136,8 @@ function setLast(stream: Stream, { args, out }: KeyCall): string | undefined {
   return undefined;
 }
 
-/** For `check`: the error alone. */
-function faultOf(read: (args: readonly Buffer[]) => object | string): (args: readonly Buffer[]) => string | undefined {
-  return (args) => {
-    const result = read(args);
-    return typeof result === 'string' ? result : undefined;
-  };
-}
-
 export const streamCommands: readonly CommandRow[] = [
-  onKey(STREAM, {
+  onParsed(STREAM, {
     name: 'xadd',
     keys: {
       ...{ first: 1, last: 1, step: 1, flags: ['RW', 'update'] },
@@ -172,7 +145,7 @@ export const streamCommands: readonly CommandRow[] = [
     },
     complexity: 'O(1) when adding a new entry, O(N) when trimming where N being the number of entries evicted.',
     summary: 'Append an entry to a stream. Returns its id',
-    check: faultOf(parseAdd),
+    parse: readAdding,
     run: add,
   }),
   onKey(STREAM, {
@@ -197,23 +170,21 @@ export const streamCommands: readonly CommandRow[] = [
       return undefined;
     },
   }),
-  onKey(STREAM, {
+  onParsed(STREAM, {
     name: 'xtrim',
     complexity:
       'O(N), with N being the number of evicted entries. Constant times are very small however, since entries are organized in macro nodes containing multiple entries that can be released with a single deallocation.',
     summary: 'Remove the first entries of a stream, down to a length or up to an id',
-    check: faultOf(parseTrim),
-    *run(stream, { args, out }) {
-      const trim = parseTrim(args);
-      if (typeof trim === 'string') return trim;
+    parse: readTrimming,
+    *run(stream, trim, { out }) {
       out.integer(yield* trimStream(stream, trim));
       return undefined;
     },
   }),
-  onKey(STREAM, {
+  onParsed(STREAM, {
     name: 'xsetid',
     summary: 'Set the last id of a stream, and what it knows about earlier entries',
-    check: faultOf(readNewLast),
+    parse: readNewLast,
     run: setLast,
   }),
 ];

@@ -1,0 +1,38 @@
+/** HOT PATH. Rows of commands on one collection whose arguments Redis checks before it looks at the key. */
+
+import type { DataType } from '../../cluster/collections/data-type.js';
+import type { KeyCall, KeyFunction } from '../collections/key-type.js';
+import type { CommandRow, Handler } from './command.js';
+import { CommandError, caught, fail } from './command-error.js';
+import { onKey } from './on-key.js';
+
+interface ParsedRow<T, Parsed> extends Omit<CommandRow, 'run'> {
+  /** May throw a `CommandError`, whose text has one character for each byte. */
+  parse(args: readonly Buffer[]): Parsed;
+  /** As `KeyFunction.run`. It must not throw a `CommandError`, nor change `parsed`. */
+  run(value: T, parsed: Parsed, call: KeyCall): ReturnType<KeyFunction['run']>;
+}
+
+/** As `onKey`. The origin parses the arguments. The leader parses them again, unless it runs the function during the handler's call. */
+export function onParsed<T, Parsed>(type: DataType<T>, { parse, run, ...row }: ParsedRow<T, Parsed>): CommandRow {
+  let current: { readonly args: readonly Buffer[]; readonly parsed: Parsed } | undefined;
+  const tryParse = (args: readonly Buffer[]): Parsed | CommandError => caught(() => parse(args));
+  const keyRow = onKey(type, {
+    ...row,
+    run(value, call) {
+      const parsed = current?.args === call.args ? current.parsed : tryParse(call.args);
+      return parsed instanceof CommandError ? parsed.text : run(value, parsed, call);
+    },
+  });
+  const handler: Handler = (call) => {
+    const parsed = tryParse(call.args);
+    if (parsed instanceof CommandError) fail(parsed.text, 'latin1');
+    current = { args: call.args, parsed };
+    try {
+      keyRow.run(call);
+    } finally {
+      current = undefined;
+    }
+  };
+  return { ...keyRow, run: handler };
+}
