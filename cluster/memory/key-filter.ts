@@ -11,6 +11,7 @@ const WORDS_A_BLOCK = 8;
 const FIRST_KEYS = 2 ** 8;
 const GROWTH = 4;
 const KEYS_A_BLOCK = 16;
+const BYTES_PER_KEY = (WORDS_A_BLOCK * Int32Array.BYTES_PER_ELEMENT) / KEYS_A_BLOCK;
 /** Odd numbers without a pattern: one for the place of a bit in each word. */
 const FACTORS = new Int32Array([
   0x2c9277b5, 0x5f356495, 0x11a8cd8d, 0x7b1f0e63, 0x36e2f1a9, 0x4d07c5bf, 0x19d3ab47, 0x638ef5d1,
@@ -77,9 +78,12 @@ export class KeyFilter {
       last.add(hash);
       return;
     }
-    const keysMax = last === undefined ? FIRST_KEYS : last.keysMax * GROWTH;
-    this.#bytes += (keysMax / KEYS_A_BLOCK) * WORDS_A_BLOCK * Int32Array.BYTES_PER_ELEMENT;
-    if (this.#bytes > this.#bytesMax()) {
+    let keysMax = last === undefined ? FIRST_KEYS : last.keysMax * GROWTH;
+    // Smaller layers use the rest of the budget, because with a full filter every new key costs a read of the store.
+    const keysLeft = (this.#bytesMax() - this.#bytes) / BYTES_PER_KEY;
+    while (keysMax > keysLeft && keysMax > (last?.keysMax ?? FIRST_KEYS)) keysMax /= 2;
+    this.#bytes += keysMax * BYTES_PER_KEY;
+    if (keysMax > keysLeft) {
       this.isFull = true;
       this.#layers.length = 0;
       return;

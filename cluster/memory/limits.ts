@@ -35,9 +35,6 @@ export const NEAR_ROWS_MAX = 32;
 /** Keys of requests that are looked up before the first of these runs. Frames that arrive together may have ten keys each. */
 export const KEYS_AHEAD_MAX = 512;
 
-/** Shorter runs of bytes are copied one by one. */
-export const COPIED_SHORT_MAX = 48;
-
 /** Share of memoryBytesMax up to which the warm-up fills the cache. */
 export const WARM_SHARE_MAX = 0.9;
 /** Entries that one look for dead versions passes, and how many it gives at the most. */

@@ -13,10 +13,19 @@ const VALUES_MAX = 100_000;
 /** How many bytes of a number or a length follow each code from 0xc0 on; 0 for constants and unsupported types. */
 const FOLLOWING = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 0, 0, 0, 0, 0, 1, 2, 4, 2, 4, 2, 4];
 
+/** A table that is being filled. A map has two items per entry. `used` counts what the C library would have on its stack below it. */
+interface OpenTable {
+  readonly isMap: boolean;
+  readonly items: number;
+  readonly used: number;
+  readonly outer: OpenTable | undefined;
+  filled: number;
+}
+
 export class MsgpackReader {
   #at = 0;
   #end = 0;
-  #count = 0;
+  #open: OpenTable | undefined;
 
   constructor(
     private readonly machine: LuaMachine,
@@ -31,20 +40,41 @@ export class MsgpackReader {
     this.#at = start + lua.lua_tonumber(L, 2) - 1;
     this.#end = start + lua.lua_objlen(L, 1);
     const used = lua.lua_tonumber(L, 3);
-    this.#count = 0;
+
     lua.lua_settop(L, 1);
-    const error = this.#push(used);
+    const error = this.#pushWhole(used);
     if (error === undefined) machine.pushNumber(this.#at - start + 1);
     else machine.pushText(error);
     return error === undefined ? 2 : 1;
   }
 
-  /** Pushes the next value, or returns an error. `used` counts what the C library would have on its stack. */
+  /** Pushes the next value, or returns an error. It does not recurse, because tables may nest deeper than V8's stack allows. */
+  #pushWhole(used: number): string | undefined {
+    const { lua, L } = this.machine;
+    this.#open = undefined as OpenTable | undefined;
+    for (let count = 1; ; count++) {
+      if (count === VALUES_MAX) this.takesLong();
+      let open: OpenTable | undefined = this.#open;
+      const error = this.#push(open === undefined ? used : open.used + (open.isMap && open.filled % 2 === 0 ? 1 : 2));
+      if (error !== undefined) return error;
+      if (open !== this.#open) continue;
+      for (; open !== undefined; open = open.outer) {
+        open.filled++;
+        if (!open.isMap) lua.lua_rawseti(L, -2, open.filled);
+        else if (open.filled % 2 === 0) lua.lua_rawset(L, -3);
+        if (open.filled < open.items) break;
+      }
+      if (open === undefined) return undefined;
+      this.#open = open;
+    }
+  }
+
+  /** Pushes a scalar or an empty table, or returns an error. */
   #push(used: number): string | undefined {
     const { machine } = this;
     if (this.#at >= this.#end) return MISSING;
     if (used >= STACK_MAX) return TOO_MANY;
-    if (++this.#count === VALUES_MAX) this.takesLong();
+
     const code = machine.bytes[this.#at++];
     if (code < 0x80 || code >= 0xe0) return void machine.pushNumber((code << 24) >> 24);
     if (code < 0xa0) return this.#pushTable(code & 15, code < 0x90, used);
@@ -70,15 +100,10 @@ export class MsgpackReader {
   #pushTable(length: number, isMap: boolean, used: number): string | undefined {
     const { lua, L } = this.machine;
     if (!isMap && used + 2 > STACK_MAX) return TOO_DEEP;
-    if (lua.lua_checkstack(L, 4) === 0) return TOO_MANY;
+    if (lua.lua_checkstack(L, 2) === 0) return TOO_MANY;
     // Presizing would change the length of an array with nils, and the order of a map.
     lua.lua_createtable(L, 0, 0);
-    for (let index = 1; index <= length; index++) {
-      const error = (isMap ? this.#push(used + 1) : undefined) ?? this.#push(used + 2);
-      if (error !== undefined) return error;
-      if (isMap) lua.lua_rawset(L, -3);
-      else lua.lua_rawseti(L, -2, index);
-    }
+    if (length > 0) this.#open = { isMap, items: isMap ? 2 * length : length, used, outer: this.#open, filled: 0 };
     return undefined;
   }
 }

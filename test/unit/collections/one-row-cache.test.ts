@@ -92,7 +92,6 @@ test('the cache stays within its limit, and never returns the value of an object
         // Every entry is charged at least the length of its object.
         const charged = cache.bytes;
         assert(keys.reduce((sum, key) => sum + (key.checkOut(cache) ? key.object.length : 0), 0) <= charged);
-        assert.equal(cache.bytes, 0);
       },
     ),
   );

@@ -35,3 +35,12 @@ test('where there is no room for more keys any may be there', (t) => {
   for (let i = 0; i < 500_000; i++) filter.add(hash.of(`key ${i}`));
   t.true(filter.mayHave(hash.of('another')));
 });
+
+test('a filter uses more than half of its budget before it is full', (t) => {
+  for (const bytesMax of [2 ** 16, 2 ** 17, 3 * 2 ** 16]) {
+    const filter = new KeyFilter(() => bytesMax);
+    let keys = 0;
+    while (!filter.isFull) filter.add(Math.imul(++keys, 0x9e3779b1));
+    t.true(2 * keys > bytesMax / 2 && 2 * keys < 1.05 * bytesMax, `${keys} keys in ${bytesMax} bytes`);
+  }
+});

@@ -18,6 +18,9 @@ local function loadStruct(...) ${LUA_LIBRARIES.struct} end
 local theirs = { cjson, cmsgpack, struct, bit, math }
 local ours = { loadCjson(cjson.null), loadCmsgpack(), loadStruct(), loadBit(), loadMath() }
 
+-- Our interpreter hashes long strings differently from Redis's.
+local isSorted
+
 local function show(value, depth)
   if type(value) == 'string' then
     return '"' .. value:gsub('[^ !#-~]', function(c) return ('\\\\%03d'):format(c:byte()) end) .. '"'
@@ -27,6 +30,7 @@ local function show(value, depth)
   if type(value) ~= 'table' then return tostring(value) end
   local parts = {}
   for key, item in next, value do parts[#parts + 1] = show(key, depth + 1) .. '=' .. show(item, depth + 1) end
+  if isSorted then table.sort(parts) end
   return '{' .. table.concat(parts, ', ') .. '}'
 end
 
@@ -39,6 +43,7 @@ end
 local results = {}
 for _, expression in ipairs(ARGV) do
   local code = 'return function(cjson, cmsgpack, struct, bit, math, showAll) return (showAll(' .. expression .. ')) end'
+  isSorted = expression:find('cmsgpack.unpack', 1, true)
   local case = assert(loadstring(code, '=case'))()
   for _, libraries in ipairs({ theirs, ours }) do
     libraries[6] = showAll
