@@ -135,6 +135,12 @@ export class CommandTable<Run = unknown> {
     return this.#index.find(name);
   }
 
+  /** The command of a request, or its subcommand if it names one. */
+  resolve(args: readonly Buffer[]): Command<Run> | undefined {
+    const command = args.length === 0 ? undefined : this.find(args[0]);
+    return command?.subcommands === undefined || args.length < 2 ? command : command.subcommands.find(args[1]);
+  }
+
   /** A command by its full name such as `get` or `client|list`, in upper or lower case. */
   findFull(fullName: string): Command<Run> | undefined {
     const [name = '', subcommand, ...rest] = fullName.split('|');

@@ -3,6 +3,7 @@ import type { Failure } from '../../cluster/failure.js';
 /** Errors that several commands use. Clients look for these words of Redis. */
 export const SYNTAX_ERROR = 'ERR syntax error';
 export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
+export const NO_SUCH_KEY = 'ERR no such key';
 /** For a client whose wait `CLIENT UNBLOCK` has ended with ERROR. */
 export const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
 

@@ -117,38 +117,25 @@ export class WatchedKeys implements Keys {
   }
 
   put<T>(address: Address, context: VersionVector | undefined, written: Written, state: T, done: WriteDone<T>): void {
-    const step = this.#begin();
-    const deed = deedOf(address, 'write', written.expiryMs);
-    const wasMissing = this.#lookAt(step, deed);
+    const ended = this.#watchWrites([deedOf(address, 'write', written.expiryMs)]);
     this.#keys.put(address, context, written, undefined, (_state, failure, object) => {
-      if (failure === undefined) deed.facts = TOLD | CHANGED | wasMissing();
-      this.#end(step);
+      ended(failure, true);
       done(state, failure, object);
     });
   }
 
   putTogether(rows: readonly ClientPut[], done: PutsDone): void {
-    const step = this.#begin();
-    const named = new Set<string>();
-    const looks = rows.map(({ address, written }) => {
-      const deed = deedOf(address, 'write', written.expiryMs);
-      const isFirst = named.size < named.add(address.name).size;
-      return { deed, wasMissing: this.#lookAt(step, deed, isFirst) };
-    });
+    const ended = this.#watchWrites(rows.map(({ address, written }) => deedOf(address, 'write', written.expiryMs)));
     this.#keys.putTogether(rows, (failure) => {
-      if (failure === undefined) for (const { deed, wasMissing } of looks) deed.facts = TOLD | CHANGED | wasMissing();
-      this.#end(step);
+      ended(failure, true);
       done(failure);
     });
   }
 
   modify<T>(address: Address, change: Change, state: T, done: ModifyDone<T>): void {
-    const step = this.#begin();
-    const deed = this.#deedOfChange(address, change);
-    const wasMissing = this.#lookAt(step, deed);
+    const ended = this.#watchWrites([this.#deedOfChange(address, change)]);
     this.#keys.modify(address, change, undefined, (_state, failure, applied, previous, object) => {
-      if (failure === undefined) deed.facts = TOLD | (applied ? CHANGED : 0) | wasMissing();
-      this.#end(step);
+      ended(failure, applied);
       done(state, failure, applied, previous, object);
     });
   }
@@ -224,17 +211,24 @@ export class WatchedKeys implements Keys {
     return deedOf(address, expiryMs !== 0 && expiryMs <= this.#witness.nowMs() ? 'delete' : 'expire', expiryMs);
   }
 
-  /** Gives what tells, once the write has ended, whether its key was missing: if somebody wants to know. */
-  #lookAt(step: Step, deed: Deed, isFirst = true): () => number {
-    step.deeds.push(deed);
-    let facts = 0;
-    if (isFirst && this.#witness.looksForMissing) {
-      const { address } = deed;
-      this.#keys.get(address, undefined, (_state, failure, object) => {
-        if (failure === undefined && !this.#witness.isThere(address, object)) facts = WAS_MISSING;
+  /** Records writes that are about to begin, and reads which keys are missing if that is wanted. Returns the callback for their end. */
+  #watchWrites(deeds: readonly Deed[]): (failure: Failure | undefined, isChanged: boolean) => void {
+    const step = this.#begin();
+    const missing = new Set<string>();
+    for (const deed of deeds) {
+      step.deeds.push(deed);
+      if (!this.#witness.looksForMissing) continue;
+      this.#keys.get(deed.address, deed.address, (address, failure, object) => {
+        if (failure === undefined && !this.#witness.isThere(address, object)) missing.add(address.name);
       });
     }
-    return () => facts;
+    return (failure, isChanged) => {
+      // Only the first write of a key creates it.
+      for (const deed of failure === undefined ? deeds : []) {
+        deed.facts = TOLD | (isChanged ? CHANGED : 0) | (missing.delete(deed.address.name) ? WAS_MISSING : 0);
+      }
+      this.#end(step);
+    };
   }
 }
 

@@ -1,11 +1,11 @@
-import { parseArgs } from 'node:util';
 import { complain } from '../complain.js';
 import {
   CONNECTION_OPTIONS,
   CONNECTION_USAGE,
+  type Environment,
   type NodeAddress,
+  parseCommandLine,
   readNodeAddress,
-  unknownWord,
 } from '../status/connection-options.js';
 import { REMOTE_SOURCE } from '../status/remote-options.js';
 
@@ -34,24 +34,16 @@ const OPTIONS = {
 } as const;
 
 /** Returns a text if something is wrong, and '' if the user asks for help. */
-export function readFollowOptions(
-  argv: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
-): FollowOptions | string {
-  const wrong = unknownWord(argv, OPTIONS, 1);
-  if (wrong !== undefined) return wrong;
-  try {
-    const { values, positionals } = parseArgs({ args: [...argv], options: OPTIONS, allowPositionals: true });
-    if (values.help) return '';
-    if (values.merge && values.replace) return 'only one of --merge and --replace is possible';
-    const [url] = positionals;
-    if (url === undefined) return 'expected the address of a server';
-    const source = REMOTE_SOURCE.read(url, values, environment, (text) => complain('cartwheel follow', text));
-    if (typeof source === 'string') return source;
-    const address = readNodeAddress(values, environment);
-    const mode = values.merge ? 'MERGE' : values.replace ? 'REPLACE' : undefined;
-    return typeof address === 'string' ? address : { source, address, mode };
-  } catch (error) {
-    return error instanceof Error ? error.message : String(error);
-  }
+export function readFollowOptions(argv: readonly string[], environment: Environment): FollowOptions | string {
+  const parsed = parseCommandLine(argv, OPTIONS, 1);
+  if (typeof parsed === 'string') return parsed;
+  const { values, positionals } = parsed;
+  if (values.merge && values.replace) return 'only one of --merge and --replace is possible';
+  const [url] = positionals;
+  if (url === undefined) return 'expected the address of a server';
+  const source = REMOTE_SOURCE.read(url, values, environment, (text) => complain('cartwheel follow', text));
+  if (typeof source === 'string') return source;
+  const address = readNodeAddress(values, environment);
+  const mode = values.merge ? 'MERGE' : values.replace ? 'REPLACE' : undefined;
+  return typeof address === 'string' ? address : { source, address, mode };
 }

@@ -1,11 +1,11 @@
-import { parseArgs } from 'node:util';
 import { complain } from '../complain.js';
 import {
   CONNECTION_OPTIONS,
   CONNECTION_USAGE,
+  type Environment,
   type NodeAddress,
+  parseCommandLine,
   readNodeAddress,
-  unknownWord,
 } from '../status/connection-options.js';
 import { REMOTE_TARGET } from '../status/remote-options.js';
 import type { Mode } from './copying.js';
@@ -34,22 +34,14 @@ const OPTIONS = {
 } as const;
 
 /** Returns a text if something is wrong, and '' if the user asks for help. */
-export function readFollowToOptions(
-  argv: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
-): FollowToOptions | string {
-  const wrong = unknownWord(argv, OPTIONS);
-  if (wrong !== undefined) return wrong;
-  try {
-    const { values } = parseArgs({ args: [...argv], options: OPTIONS });
-    if (values.help) return '';
-    if (values.merge && values.replace) return 'only one of --merge and --replace is possible';
-    const to = REMOTE_TARGET.read(values.to ?? '', values, environment, (text) => complain('cartwheel follow', text));
-    if (typeof to === 'string') return `--to: ${to}`;
-    const from = readNodeAddress(values, environment);
-    const mode = values.merge ? 'merge' : values.replace ? 'replace' : undefined;
-    return typeof from === 'string' ? from : { from, to, mode };
-  } catch (error) {
-    return error instanceof Error ? error.message : String(error);
-  }
+export function readFollowToOptions(argv: readonly string[], environment: Environment): FollowToOptions | string {
+  const parsed = parseCommandLine(argv, OPTIONS, 0);
+  if (typeof parsed === 'string') return parsed;
+  const { values } = parsed;
+  if (values.merge && values.replace) return 'only one of --merge and --replace is possible';
+  const to = REMOTE_TARGET.read(values.to ?? '', values, environment, (text) => complain('cartwheel follow', text));
+  if (typeof to === 'string') return `--to: ${to}`;
+  const from = readNodeAddress(values, environment);
+  const mode = values.merge ? 'merge' : values.replace ? 'replace' : undefined;
+  return typeof from === 'string' ? from : { from, to, mode };
 }

@@ -52,10 +52,7 @@ export class InnerClient {
     const out = connection.replies.newBuffer();
     const complete = (): void => answered(out.takeAll());
     const slot = new ReplySlot({ out, isNext: () => true, newBuffer: () => out, complete });
-    const [name, subcommandName] = args;
-    const command = name && this.#server.commands.find(name);
-    const found =
-      command?.subcommands === undefined ? command : subcommandName && command.subcommands.find(subcommandName);
+    const found = this.#server.commands.resolve(args);
     if (!found) throw new Error(`there is no command ${args[0]}`);
     const { selected } = connection;
     connection.selected = this.#selected;

@@ -3,7 +3,10 @@ import type { ConnectionOptions } from 'node:tls';
 import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { nearestWord } from '../config/nearest-word.js';
 import type { Credentials } from './ask-node.js';
-import { readTlsFiles } from './tls-files.js';
+import { readTlsFiles, type TlsWords } from './tls-files.js';
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+type OptionTable = NonNullable<ParseArgsConfig['options']>;
 
 /** A node to ask. */
 export interface NodeAddress {
@@ -49,24 +52,16 @@ export const CONNECTION_OPTIONS = {
 } as const;
 
 /** What `CONNECTION_OPTIONS` give. */
-interface ConnectionWords {
+interface ConnectionWords extends TlsWords {
   readonly port: string;
   readonly host: string;
   readonly user?: string | undefined;
   readonly pass?: string | undefined;
   readonly tls: boolean;
-  readonly cacert?: string | undefined;
-  readonly cert?: string | undefined;
-  readonly key?: string | undefined;
-  readonly sni?: string | undefined;
-  readonly insecure: boolean;
 }
 
 /** The node that is meant, or a text that says what is wrong. The password is in the same variable as for redis-cli. */
-export function readNodeAddress(
-  words: ConnectionWords,
-  environment: Readonly<Record<string, string | undefined>>,
-): NodeAddress | string {
+export function readNodeAddress(words: ConnectionWords, environment: Environment): NodeAddress | string {
   const port = Number(words.port);
   if (!Number.isInteger(port) || port < 1 || port > PORT_MAX) return `--port: expected 1 to ${PORT_MAX}`;
   const { host, user, pass } = words;
@@ -79,12 +74,20 @@ export function readNodeAddress(
   return { host, port, credentials, tls: tls && { ...tls, checkServerIdentity: () => undefined } };
 }
 
+/** Parses options and up to `wordsMax` other words. Returns a text if something is wrong, and '' if the user asks for help. */
+export function parseCommandLine<T extends OptionTable>(argv: readonly string[], options: T, wordsMax: number) {
+  const wrong = unknownWord(argv, options, wordsMax);
+  if (wrong !== undefined) return wrong;
+  try {
+    const parsed = parseArgs({ args: [...argv], options, allowPositionals: true });
+    return 'help' in parsed.values && parsed.values.help === true ? '' : parsed;
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
+  }
+}
+
 /** The error for the first argument that is no such option, and no word where up to `wordsMax` are allowed. */
-export function unknownWord(
-  argv: readonly string[],
-  options: NonNullable<ParseArgsConfig['options']>,
-  wordsMax = 0,
-): string | undefined {
+export function unknownWord(argv: readonly string[], options: OptionTable, wordsMax: number): string | undefined {
   const { tokens } = parseArgs({ args: [...argv], options, strict: false, tokens: true });
   let words = 0;
   for (const token of tokens) {

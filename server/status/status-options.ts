@@ -1,10 +1,10 @@
-import { parseArgs } from 'node:util';
 import {
   CONNECTION_OPTIONS,
   CONNECTION_USAGE,
+  type Environment,
   type NodeAddress,
+  parseCommandLine,
   readNodeAddress,
-  unknownWord,
 } from './connection-options.js';
 
 /** The options of `cartwheel status`. The node is asked about the others, and these then too. */
@@ -21,15 +21,12 @@ The first line says whether all is well, and so does the exit code: 0 if so, 2 i
 `;
 
 /** Reads the arguments of `cartwheel status`. Returns a text if something is wrong, and '' if the user asks for help. */
-export function readStatusOptions(
-  argv: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
-): StatusOptions | string {
-  const parsed = parse(argv);
+export function readStatusOptions(argv: readonly string[], environment: Environment): StatusOptions | string {
+  const parsed = parseCommandLine(argv, OPTIONS, 0);
   if (typeof parsed === 'string') return parsed;
-  if (parsed.help) return '';
-  const address = readNodeAddress(parsed, environment);
-  return typeof address === 'string' ? address : { ...address, watch: parsed.watch, json: parsed.json };
+  const { values } = parsed;
+  const address = readNodeAddress(values, environment);
+  return typeof address === 'string' ? address : { ...address, watch: values.watch, json: values.json };
 }
 
 const OPTIONS = {
@@ -37,11 +34,3 @@ const OPTIONS = {
   watch: { type: 'boolean', default: false },
   json: { type: 'boolean', default: false },
 } as const;
-
-function parse(argv: readonly string[]) {
-  try {
-    return parseArgs({ args: [...argv], options: OPTIONS }).values;
-  } catch (error) {
-    return unknownWord(argv, OPTIONS) ?? (error instanceof Error ? error.message : String(error));
-  }
-}

@@ -136,7 +136,8 @@ export class TrackedClients implements WriteListener {
   }
 
   /** A request is about to read its keys, if it is one that does. */
-  reads(client: ClientConnection, tracker: Tracker, args: readonly Buffer[], command = this.#find(args)): void {
+  reads(client: ClientConnection, tracker: Tracker, args: readonly Buffer[], known?: Command): void {
+    const command = known ?? this.#parts.commands.resolve(args);
     if (command === undefined || !tracker.tracksReads) return;
     const { row, fullName } = command;
     if (!row.flags.includes('readonly') && !SCRIPTS.includes(fullName)) return;
@@ -195,13 +196,6 @@ export class TrackedClients implements WriteListener {
   /** A function by itself: all that are made in one place keep the client together. */
   #endOf(client: ClientConnection): () => void {
     return () => this.end(client);
-  }
-
-  #find(args: readonly Buffer[]): Command | undefined {
-    const [name, subcommandName] = args;
-    const command = name && this.#parts.commands.find(name);
-    if (command?.subcommands === undefined || subcommandName === undefined) return command;
-    return command.subcommands.find(subcommandName);
   }
 
   /** Where too many keys are tracked, the first ones count as changed. */

@@ -1,11 +1,11 @@
-import { parseArgs } from 'node:util';
 import { complain } from '../complain.js';
 import {
   CONNECTION_OPTIONS,
   CONNECTION_USAGE,
+  type Environment,
   type NodeAddress,
+  parseCommandLine,
   readNodeAddress,
-  unknownWord,
 } from '../status/connection-options.js';
 import { REMOTE_SOURCE } from '../status/remote-options.js';
 import type { ComparisonRules } from './comparison.js';
@@ -43,40 +43,32 @@ const OPTIONS = {
 const DURATION_MS_MAX = 2 ** 31 - 1;
 
 /** Returns a text if something is wrong, and '' if the user asks for help. */
-export function readVerifyOptions(
-  argv: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
-): VerifyOptions | string {
-  const wrong = unknownWord(argv, OPTIONS, 1);
-  if (wrong !== undefined) return wrong;
-  try {
-    const { values, positionals } = parseArgs({ args: [...argv], options: OPTIONS, allowPositionals: true });
-    if (values.help) return '';
-    const [url] = positionals;
-    if (url === undefined) return 'expected the address of a server';
-    const source = REMOTE_SOURCE.read(url, values, environment, (text) => complain('cartwheel verify', text));
-    if (typeof source === 'string') return source;
-    const cluster = readNodeAddress(values, environment);
-    if (typeof cluster === 'string') return cluster;
-    const allowsExtraIn = values['allow-extra'];
-    if (allowsExtraIn !== undefined && allowsExtraIn !== 'cluster' && allowsExtraIn !== 'source') {
-      return '--allow-extra: expected cluster or source';
-    }
-    const duration = (name: keyof typeof OPTIONS & `${string}-ms`, min: number): number => {
-      const ms = Number(values[name]);
-      if (/^\d+$/.test(values[name]) && ms >= min && ms <= DURATION_MS_MAX) return ms;
-      throw new Error(`--${name}: expected ${min} to ${DURATION_MS_MAX}`);
-    };
-    return {
-      source,
-      cluster,
-      allowsExtraIn,
-      ignoresSiblings: values['ignore-siblings'],
-      ttlToleranceMs: duration('ttl-tolerance-ms', 0),
-      recheckDelayMs: duration('recheck-delay-ms', 0),
-      timeoutMs: duration('timeout-ms', 1),
-    };
-  } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+export function readVerifyOptions(argv: readonly string[], environment: Environment): VerifyOptions | string {
+  const parsed = parseCommandLine(argv, OPTIONS, 1);
+  if (typeof parsed === 'string') return parsed;
+  const { values, positionals } = parsed;
+  const [url] = positionals;
+  if (url === undefined) return 'expected the address of a server';
+  const source = REMOTE_SOURCE.read(url, values, environment, (text) => complain('cartwheel verify', text));
+  if (typeof source === 'string') return source;
+  const cluster = readNodeAddress(values, environment);
+  if (typeof cluster === 'string') return cluster;
+  const allowsExtraIn = values['allow-extra'];
+  if (allowsExtraIn !== undefined && allowsExtraIn !== 'cluster' && allowsExtraIn !== 'source') {
+    return '--allow-extra: expected cluster or source';
   }
+  for (const name of ['ttl-tolerance-ms', 'recheck-delay-ms', 'timeout-ms'] as const) {
+    const [ms, min] = [Number(values[name]), name === 'timeout-ms' ? 1 : 0];
+    const isValid = /^\d+$/.test(values[name]) && ms >= min && ms <= DURATION_MS_MAX;
+    if (!isValid) return `--${name}: expected ${min} to ${DURATION_MS_MAX}`;
+  }
+  return {
+    source,
+    cluster,
+    allowsExtraIn,
+    ignoresSiblings: values['ignore-siblings'],
+    ttlToleranceMs: Number(values['ttl-tolerance-ms']),
+    recheckDelayMs: Number(values['recheck-delay-ms']),
+    timeoutMs: Number(values['timeout-ms']),
+  };
 }

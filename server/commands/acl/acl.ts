@@ -125,12 +125,7 @@ function dryRun({ server, args, slot }: Call) {
   const user = server.access.users.find(textOf(args[2]));
   if (user === undefined) fail(`ERR User '${textOf(args[2])}' not found`, 'latin1');
   const request = args.slice(3);
-  const [name = Buffer.alloc(0), subcommandName] = request;
-  let command = server.commands.find(name);
-  if (command?.subcommands !== undefined && subcommandName !== undefined) {
-    command = command.subcommands.find(subcommandName);
-  }
-  if (command === undefined) fail(`ERR Command '${textOf(name)}' not found`, 'latin1');
+  const command = server.commands.resolve(request) ?? fail(`ERR Command '${textOf(args[3])}' not found`, 'latin1');
   if (!command.takes(request.length)) fail(wrongArity(command.fullName));
   const denial = denialOf(user, command, request);
   if (denial === undefined) return respond(slot, OK);

@@ -57,12 +57,7 @@ function listFilter(args: readonly Buffer[]): ((command: Command) => boolean) | 
 
 function getKeys({ server, args, slot }: Call, withFlags = false) {
   const inner = args.slice(2);
-  const [name, subcommandName] = inner;
-  const container = name && server.commands.find(name);
-  const subcommand = subcommandName && container?.subcommands?.find(subcommandName);
-  const isUnknownSubcommand = container?.subcommands !== undefined && subcommandName !== undefined && !subcommand;
-  const command = subcommand ?? container;
-  if (command === undefined || isUnknownSubcommand) fail('ERR Invalid command specified');
+  const command = server.commands.resolve(inner) ?? fail('ERR Invalid command specified');
   const { keys } = command.row;
   if (keys === undefined || keys.flags[0] === 'not_key') fail('ERR The command has no key arguments');
   const positions = command.takes(inner.length) ? keyPositions(command.row, inner) : undefined;

@@ -1,10 +1,11 @@
 import { behindOthers } from '../behind-others.js';
-import { type Call, type CommandRow, refuse } from '../command.js';
+import type { Call, CommandRow } from '../command.js';
+import { fail } from '../command-error.js';
 import { OK, respond } from '../reply.js';
 
 /** A second `MONITOR` on the same connection gets no reply, as in Redis. */
 function monitor({ server, connection, slot }: Call) {
-  if (connection.executing > 0) return refuse(server, slot, "ERR MONITOR isn't allowed for DENY BLOCKING client");
+  if (connection.executing > 0) fail("ERR MONITOR isn't allowed for DENY BLOCKING client");
   if (connection.isMonitor) {
     slot.isMuted = true;
     return slot.complete();

@@ -1,4 +1,6 @@
 /** `SAVE` and similar commands. Writes are stored as they come; these commands wait until the disk has them. */
+
+import { reasonOf } from '../../leave/faults.js';
 import type { Server } from '../../server.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
@@ -37,10 +39,6 @@ function rewriteLog({ server, slot }: Call) {
 
 function begin(server: Server): void {
   server.saves.save().catch((error: unknown) => server.log.error({ reason: reasonOf(error) }, 'a save has failed'));
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 function lastSave({ server, slot }: Call) {

@@ -14,7 +14,7 @@ const OVERWRITING: readonly string[] = ['set', 'mset', 'setex', 'psetex'];
 /** Whether one of the requests is about keys that it does not name, such as `FLUSHALL` or `KEYS`. */
 export function hasUnnamedKeys(server: Server, requests: readonly (readonly Buffer[])[]): boolean {
   return requests.some((args) => {
-    const row = rowOf(server, args);
+    const row = server.commands.resolve(args)?.row;
     return row?.keys === undefined && row?.flags.some((flag) => flag === 'write' || flag === 'readonly');
   });
 }
@@ -33,7 +33,7 @@ export function keysOf(
   }));
   let { db } = connection;
   for (const args of requests) {
-    const row = rowOf(server, args);
+    const row = server.commands.resolve(args)?.row;
     if (row === undefined) continue;
     if (row.name === 'select') db = databaseIn(server, connection, args[DATABASE_WORD.select]) ?? db;
     for (const at of keyPositions(row, args) ?? []) {
@@ -44,13 +44,6 @@ export function keysOf(
     }
   }
   return wanted;
-}
-
-/** What the table says of the command of a request. */
-export function rowOf({ commands }: Server, args: readonly Buffer[]): DescribedCommand | undefined {
-  const command = commands.find(args[0]);
-  const { subcommands } = command ?? {};
-  return (subcommands !== undefined && args[1] !== undefined ? subcommands.find(args[1]) : command)?.row;
 }
 
 /** The other database of `MOVE key db` and `COPY source destination DB db`. */

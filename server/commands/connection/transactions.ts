@@ -23,7 +23,7 @@ import { hasNewElements, isThere, type KeyMark, markKey, NOTHING, stateOf } from
 import { type Program, runProgram, type Steps } from '../program.js';
 import { sendAll } from '../pubsub/publishing.js';
 import { OK, respond } from '../reply.js';
-import { hasUnnamedKeys, keysOf, rowOf } from './transaction-keys.js';
+import { hasUnnamedKeys, keysOf } from './transaction-keys.js';
 
 const WITHOUT_MULTI = 'ERR EXEC without MULTI';
 const DOOMED = 'EXECABORT Transaction discarded because of previous errors.';
@@ -92,7 +92,7 @@ function areShort(server: Server, requests: readonly Buffer[][]): boolean {
   if (requests.length >= REQUESTS_A_TURN || server.monitors.isOn) return false;
   let words = 0;
   for (const args of requests) {
-    const row = rowOf(server, args);
+    const row = server.commands.resolve(args)?.row;
     if (row === undefined || LEFT_ALONE.includes(row.name) || !answersAtOnce(row)) return false;
     words += args.length;
   }

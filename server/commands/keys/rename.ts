@@ -10,7 +10,7 @@ import { storedDatabaseOf } from '../arguments/database-argument.js';
 import { keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import type { Call, CommandRow, Handler } from '../command.js';
-import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { fail, NO_SUCH_KEY, SYNTAX_ERROR } from '../command-error.js';
 import { DELETE, putString, readRow, update } from '../key-access.js';
 import { runAtomically, type Steps } from '../program.js';
 import { OK, type Reply } from '../reply.js';
@@ -18,7 +18,6 @@ import { isShown, keepsSiblings } from '../shown-sibling.js';
 import { contextOfPlainPut, NOTHING_SEEN, setIfAbsent } from '../strings/put-string.js';
 import { copyCollection } from './put-collection.js';
 
-const NO_SUCH_KEY = 'ERR no such key';
 const SAME_OBJECT = 'ERR source and destination objects are the same';
 
 /** The outcome: done, no value under the old key, or the new key already exists. */

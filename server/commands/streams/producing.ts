@@ -4,10 +4,8 @@ import { STREAM, type Stream } from '../../collections/stream.js';
 import { INVALID_ID, parseId } from '../../collections/stream-id.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
+import { NO_SUCH_KEY, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
-
-const NO_SUCH_KEY = 'ERR no such key';
 
 /** The highest value of each setting, and its unit. */
 const SETTINGS: ReadonlyMap<string, readonly [max: number, unit: string]> = new Map([

@@ -7,7 +7,7 @@ import { HIGHEST_ID, INVALID_ID, idAt, idText, idWithin, LOWEST_ID, parseId } fr
 import { countToTrim, type Trim, trimStream } from '../../collections/stream-trim.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { fail, NO_SUCH_KEY, SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { onParsed } from '../parsed-row.js';
 import { type Adding, readAdding, readTrimming } from './add-arguments.js';
@@ -18,7 +18,6 @@ const EXHAUSTED = 'ERR The stream has exhausted the last possible ID, unable to 
 const NOT_BEHIND = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
 /** What Redis says if there is no id behind the last one with this time. */
 const TOO_LARGE = 'ERR Elements are too large to be stored';
-const NO_SUCH_KEY = 'ERR no such key';
 
 function add(
   stream: Stream,

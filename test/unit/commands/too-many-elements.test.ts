@@ -41,6 +41,9 @@ for (const [at, live] of cluster.entries()) {
       if (!FULL.test(reply)) t.is(reply, `:${++length}\r\n`);
     }
     t.true(length >= OPEN_MAX / 2 && length <= OPEN_MAX);
+    await client.ask(`RPUSH source:${at} kept`);
+    t.regex(await client.ask(`RPOPLPUSH source:${at} ${key}`), FULL);
+    t.is(await client.ask(`LPOP source:${at}`), bulk('kept'), 'a rejected move leaves the element in its source');
     t.is(await client.ask(`LLEN ${key}`), `:${length}\r\n`);
     for (let i = 0; i < length / 2; i++) t.is(await client.ask(`LPOP ${key}`), bulk('job'));
     t.regex(await client.ask(`LPUSH ${key} job`), /^:\d+\r\n$/);

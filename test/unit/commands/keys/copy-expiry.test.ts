@@ -35,3 +35,15 @@ test('a collection that has grown out of one row reports its expiry', async (t) 
   await client.rename('grown', 'renamed');
   t.is(await client.pexpiretime('renamed'), LATER_MS);
 });
+
+test('a transaction renames a collection of over 16 MiB', async (t) => {
+  const node = await LiveServer.start();
+  const client = new Redis(node.port, '127.0.0.1');
+  t.teardown(async () => {
+    client.disconnect();
+    await node.stop();
+  });
+  for (let field = 0; field < 20; field++) await client.hset('large', field, 'x'.repeat(900_000));
+  t.deepEqual(await client.multi().rename('large', 'renamed').exec(), [[null, 'OK']]);
+  t.is(await client.hlen('renamed'), 20);
+});
