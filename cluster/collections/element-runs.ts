@@ -60,6 +60,7 @@ const ROW_NAMES: Packing<string> = {
 
 const RUNS: Packing<Run> = {
   looseMax: LOOSE_RUNS_MAX,
+  keepsRecent: true,
   // The type makes no difference to the bytes of the elements.
   pack: ({ elements, clock, bytes }) => bytes ?? encodeCollection({ type: 'list', clock, elements }),
   unpack(bytes) {

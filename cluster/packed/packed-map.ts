@@ -6,6 +6,8 @@ import { PackedElements } from './packed-elements.js';
 export interface Packing<T> {
   /** How many may stay as they are. */
   readonly looseMax: number;
+  /** Whether that also holds once the map has outgrown them. It pays off for values that are costly to unpack. */
+  readonly keepsRecent?: boolean;
   pack(value: T, name: string): Buffer;
   unpack(bytes: Buffer, name: string): T;
 }
@@ -26,26 +28,29 @@ export class PackedMap<T> {
 
   get(name: string): T | undefined {
     const packed = this.#packed;
-    const loose = this.#loose.get(name);
+    const loose = this.#loose.size === 0 ? undefined : this.#loose.get(name);
     if (loose !== undefined || packed?.has(name) !== true) return loose;
     return this.packing.unpack(packed.records.value(packed.order.place), name);
   }
 
   set(name: string, value: T): void {
     if (this.#loose.size >= this.packing.looseMax && !this.#loose.has(name)) this.#packAll();
-    this.#loose.set(name, value);
+    if (this.#packed === undefined || this.packing.keepsRecent) this.#loose.set(name, value);
+    else this.#pack(this.#packed, name, value);
   }
 
   delete(name: string): void {
-    this.#loose.delete(name);
+    if (this.#loose.size > 0) this.#loose.delete(name);
     this.#packed?.delete(name);
   }
 
   #packAll(): void {
     this.#packed ??= new PackedElements();
-    for (const [name, value] of this.#loose) {
-      this.#packed.put({ name, value: this.packing.pack(value, name), dot: NO_DOT, expiryMs: 0 });
-    }
+    for (const [name, value] of this.#loose) this.#pack(this.#packed, name, value);
     this.#loose.clear();
+  }
+
+  #pack(packed: PackedElements, name: string, value: T): void {
+    packed.put({ name, value: this.packing.pack(value, name), dot: NO_DOT, expiryMs: 0 });
   }
 }

@@ -27,6 +27,7 @@ import { decodeCollection, decodeSeen } from '../version/collection.js';
 import { newestKind, newestLiveSibling } from '../version/encoded.js';
 import { foldSiblings } from '../version/folded.js';
 import { COLLECTION, LARGE } from '../version/kinds.js';
+import { decodeHead } from '../version/large-collection.js';
 import { type Dot, hasSeen, isLive, type VersionVector } from '../version/object.js';
 import { waits } from '../version/rows-ahead.js';
 import {
@@ -134,17 +135,22 @@ export class ElementSweep extends BackgroundLoop {
     }
   }
 
-  /** Whether the own replica has the head that was swept last, and nothing that it hides. This is no use of the key, which may be evicted. */
+  /** Whether the local replica has a live header, and nothing that it hides. The check does not count as a use of the key for eviction. */
   async #isTidyHere(owner: Address): Promise<boolean> {
     const { replica, world } = this.#node;
     const looked = this.#looked.get(owner.name);
-    if (looked === undefined || replica.elements.areHidden(owner)) return false;
+
     return new Promise((resolve) => {
       replica.glance(owner, {
         loaded: (_failure, head) => {
           const nowMs = world.clock.nowMs();
           const [newest] = head === undefined ? [] : foldSiblings(decodeObject(head).siblings, nowMs);
-          resolve(newest?.kind === LARGE && isLive(newest, nowMs) && newest.value.equals(looked));
+          if (newest?.kind !== LARGE || !isLive(newest, nowMs)) return resolve(false);
+          const { elements } = replica;
+          elements.hide(owner, decodeHead(newest.value).hidden);
+          // The extent is only known if no row has siblings or is hidden in part. Then the counts prove that a sweep would find nothing.
+          const isClean = elements.extent(owner, replica.flushedUpTo(owner.db)) !== undefined;
+          resolve(!elements.areHidden(owner) && (isClean || looked?.equals(newest.value) === true));
         },
       });
     });

@@ -119,6 +119,11 @@ export class Session implements Keys, JobClient {
     return Address.of(db, key, this.#node.routes.partitionCount);
   }
 
+  /** Whether this node is the whole cluster, so that a job can lock further keys like this one without waiting. */
+  locksAtOnce(address: Address): boolean {
+    return placementOf(this.#node, address).targets.length === 1 && !this.#isStrict(address);
+  }
+
   /** See `Address.ofUsual`. */
   usualAddressOf(db: number, key: Buffer): Address {
     return Address.ofUsual(db, key, this.#node.routes.partitionCount);

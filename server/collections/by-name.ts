@@ -36,7 +36,7 @@ export class ByName {
   }
 
   get size(): number {
-    return (this.packed ?? this.#few).size;
+    return this.packed === undefined ? this.#few.size : this.packed.size;
   }
 
   has(name: string): boolean {
@@ -44,7 +44,7 @@ export class ByName {
   }
 
   get(name: string): Element | undefined {
-    return (this.packed ?? this.#few).get(name);
+    return this.packed === undefined ? this.#few.get(name) : this.packed.get(name);
   }
 
   value(name: string): Buffer | undefined {

@@ -6,7 +6,7 @@ import type { CommandDone, Keys, LongRead } from '../../cluster/executor/keys.js
 import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { ANSWER_PIECE_BYTES } from '../../cluster/routing/limits.js';
-import { binaryText, bytesOfText } from '../../cluster/short-bytes.js';
+import { binaryText, bytesOfText, partOf } from '../../cluster/short-bytes.js';
 import { KeyRequest, type NamedFunction, namedFunction } from '../collections/key-function.js';
 import type { ReplySlot } from '../net/reply-line.js';
 import type { RespVersion } from '../resp/reply-buffer.js';
@@ -89,9 +89,11 @@ export function send(
   keys.command(address, request, answered, read);
 }
 
-function requestOf({ key }: Address, [called, ...words]: FunctionCall, resp: RespVersion): KeyRequest {
-  const args = [called.name, key, ...words].map((word) => (typeof word === 'string' ? bytesOfText(word) : word));
-  return new KeyRequest(called, args, resp);
+function requestOf({ key }: Address, call: FunctionCall, resp: RespVersion): KeyRequest {
+  const args = [bytesOfText(call[0].name), bytesOfText(key)];
+  for (const word of call.slice(1) as (Buffer | string)[])
+    args.push(typeof word === 'string' ? bytesOfText(word) : word);
+  return new KeyRequest(call[0], args, resp);
 }
 
 function resultOf(failure: Failure | undefined, reply: Buffer): Buffer | CommandError {
@@ -122,7 +124,9 @@ export function integerIn(reply: Buffer): number {
 }
 
 export function bulkIn(reply: Buffer): Buffer {
-  return reply.subarray(reply.indexOf('\n') + 1, -2);
+  let end = 0;
+  while (reply[end] !== CARRIAGE_RETURN) end++;
+  return partOf(reply, end + 2, reply.length - 2);
 }
 
 /** The strings and numbers of a reply as binary strings, also those of nested arrays. */

@@ -111,6 +111,7 @@ export class HostFunctions {
     if (!(reply instanceof Uint8Array)) return this.#end(reply);
     const mayBeDue = ++this.#calls % WATCH_CALLS === 0 || count + reply.length > LONG_CALL;
     if (mayBeDue && this.run.host.hasTimeLeft?.() !== true) this.#lua.watchNext();
+    if (reply[0] !== MINUS && this.#lua.discardsResult) return 0;
     pushReply(this.#lua, reply);
     return raises && reply[0] === MINUS ? api.lua_error(L) : 1;
   }

@@ -93,10 +93,14 @@ const BASE_C_CALLS_AT = 54;
 /** Where it has `base` and `top`; the size of a value there, and where that has its type; where a string has its length and its bytes. */
 const BASE_AT = 12;
 const TOP_AT = 8;
+
 const VALUE_BYTES = 16;
 const TYPE_AT = 8;
 const LENGTH_AT = 12;
 const TEXT_AT = 16;
+/** Where a `lua_State` has the running call, and where that has the number of results that its caller takes. */
+const CALL_AT = 20;
+const RESULTS_AT = 16;
 /** Where a table has the logarithm of the size of its hash part, and the pointer to that. */
 const NODES_LOG_AT = 7;
 const NODES_AT = 16;
@@ -171,6 +175,11 @@ export class LuaMachine {
   /** Whether no function of C and no metamethod is between what runs and the beginning of its coroutine. */
   get canYield(): boolean {
     return readU16(this.bytes, this.L + C_CALLS_AT) <= readU16(this.bytes, this.L + BASE_C_CALLS_AT);
+  }
+
+  /** Whether the running host function was called as a statement. */
+  get discardsResult(): boolean {
+    return this.#word(this.#word(this.L + CALL_AT) + RESULTS_AT) === 0;
   }
 
   /** As `lua_gettop`. This and the next two members save a call into Lua. */

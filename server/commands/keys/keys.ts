@@ -48,6 +48,11 @@ function readType(
 
 const exists: Handler = (call) => {
   const { server, connection, args } = call;
+  if (args.length === 2) {
+    return readType(server, connection.session, keyAt(call, 1), (failure, found) =>
+      respondWith(call, failure, () => (found ? 1 : 0)),
+    );
+  }
   checkKeys(call, 1);
   const { db, session } = connection;
   const gather = new Gather<string>(

@@ -58,7 +58,9 @@ export class ScriptOperation {
     const { script, keys, args } = asked;
     const { own, db } = connection;
     const wanted = keys.map((key) => ({ address: own.usualAddressOf(db, key), reads: true, isGuess: false }));
-    const named = wanted.map(({ address }) => address.key);
+    // Guesses follow from the declared keys, and only pay off where a miss costs a rerun.
+    const named =
+      wanted.length === 0 || own.locksAtOnce(wanted[0].address) ? [] : wanted.map(({ address }) => address.key);
     this.#expected = usualKeys.expect(nameOf(script), named, args);
     const { names } = this.#expected;
     if (names.length > 0) this.#unused = new Set(names);

@@ -49,7 +49,7 @@ export function parseSetArguments(
       next !== undefined
     ) {
       // If an option is given twice, the last one counts, as in Redis.
-      expiry = { word, argument: next, ...expiryOption };
+      expiry = { word, argument: next, unit: expiryOption.unit, isAbsolute: expiryOption.isAbsolute };
       i++;
     } else if (word === 'CONTEXT' && found.token === undefined && next !== undefined) {
       found.token = next;
