@@ -3,4 +3,3 @@
  * which costs 15 ms of each start.
  */
 export { build } from '../node_modules/hdr-histogram-js/dist/HistogramBuilder.js';
-export { initWebAssembly } from '../node_modules/hdr-histogram-js/dist/wasm/index.js';

@@ -1,5 +1,2 @@
-/**
- * For the bundler: replaces the part of pako that hdr-histogram-js uses by Node's own zlib. pako would inflate a
- * WebAssembly module in JavaScript that runs for the first time, which delays a start by some 80 ms.
- */
+/** For the bundler: replaces pako, which hdr-histogram-js loads, by Node's own zlib. That shortens a start. */
 export { deflateSync as deflate, inflateSync as inflate } from 'node:zlib';

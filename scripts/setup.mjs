@@ -19,6 +19,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { inConstantScope } from './constant-scope.mjs';
 
 const require = createRequire(import.meta.url);
 
@@ -237,7 +238,7 @@ function bundle() {
   mkdirSync(PROGRAM_FOLDER, { recursive: true });
   const written = new Set(outputFiles.map(({ path }) => path));
   for (const { path, text } of outputFiles) {
-    const contents = startedByShell(text);
+    const contents = startedByShell(path.endsWith('.js') ? inConstantScope(text) : text);
     // What is the same stays: somebody may be starting it.
     if (!existsSync(path) || readFileSync(path, 'utf8') !== contents) writeFileSync(path, contents);
   }

@@ -13,10 +13,10 @@ setFlagsFromString('--no-concurrent-array-buffer-sweeping');
 // All objects begin in the young heap. V8 would put some straight into the old one, where dead ones keep others alive until the next full
 // garbage collection. In some runs of a busy queue, garbage collection then took three times as long.
 setFlagsFromString('--no-allocation-site-pretenuring');
-// Four times as much has to run of a function before V8 optimises it. When a node starts, or another one dies, hundreds become warm at once,
-// and their compiler would take processors from requests for longer than most of them are worth. Node 20 counts bytecode, later ones calls.
+// V8 optimises functions earlier than by default. A script passes through hundreds of small ones, which otherwise stay slow for thousands of
+// requests. Node 20 counts bytecode, later versions count calls.
 const isNode20 = process.versions.node.startsWith('20.');
-setFlagsFromString(isNode20 ? '--interrupt-budget=40000' : '--invocation-count-for-turbofan=12000');
+setFlagsFromString(isNode20 ? '--interrupt-budget=40000' : '--invocation-count-for-turbofan=2000');
 
 const argv = process.argv.slice(2);
 const asked = asksFor(argv);

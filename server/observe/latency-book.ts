@@ -2,7 +2,6 @@ import type { Histogram } from 'hdr-histogram-js';
 import type { Clock } from '../../cluster/ports/clock.js';
 import type { Latencies } from '../../cluster/ports/latency.js';
 import type { Timer, Timers } from '../../cluster/ports/timers.js';
-import { loadHistograms } from './histogram-module.js';
 import { INTERVAL_MS, RECORDINGS_MAX } from './limits.js';
 import { buildHistogram, type LatencySummaries, Recording } from './recording.js';
 
@@ -25,15 +24,9 @@ export class LatencyBook implements Latencies {
   readonly #timers: Timers;
   #rotation: Timer;
 
-  private constructor(timers: Timers) {
+  constructor(timers: Timers) {
     this.#timers = timers;
     this.#rotation = timers.every(INTERVAL_MS, () => this.#rotate());
-  }
-
-  /** Loads the WebAssembly module and opens an empty book. */
-  static async open(timers: Timers): Promise<LatencyBook> {
-    await loadHistograms();
-    return new LatencyBook(timers);
   }
 
   /** The recording of a name; the same one each time. */

@@ -24,12 +24,11 @@ export interface LatencySummaries {
 const BUCKET_COUNT = Math.ceil(Math.log2(LATENCY_US_MAX)) + 1;
 
 /**
- * A histogram in the memory of the WebAssembly module, which must be initialised first. Its counters wrap: 32 bits last for the seconds of an
- * interval, 64 for ever.
+ * Counters of 32 bits last for the seconds of an interval. The library's WebAssembly variant is not used: its memory grows, which detaches an
+ * ArrayBuffer, and from then on V8 checks for that at every access to any buffer.
  */
 export function buildHistogram(counterBits: 32 | 64): Histogram {
   return build({
-    useWebAssembly: true,
     bitBucketSize: counterBits,
     autoResize: false,
     lowestDiscernibleValue: 1,
@@ -46,12 +45,9 @@ interface KeptSummaries extends LatencySummaries {
 }
 
 /**
- * The durations of one measured thing. Hot: `record` crosses into WebAssembly once (about 40 ns; it gains nothing from
- * batching). Only the current interval is written to; when an interval ends it is added to the whole life.
+ * The durations of one measured thing. Only the current interval is written to; when an interval ends it is added to the whole life.
  *
  *     life  <- [ -50 s | -40 s | -30 s | -20 s | -10 s | now ]  each interval a histogram, reused in turn
- *
- * Histograms are reset and never destroyed: the library's destroy() leaves about 3 KiB behind each time.
  */
 export class Recording implements LatencyRecorder {
   readonly #life = buildHistogram(64);
@@ -77,7 +73,7 @@ export class Recording implements LatencyRecorder {
   }
 
   record(us: number): void {
-    // Clamped below too: WebAssembly traps on negative and unordered numbers.
+    // Clamped below too: the library rejects negative numbers.
     const whole = us >= 1 ? (us < LATENCY_US_MAX ? Math.trunc(us) : LATENCY_US_MAX) : 0;
     this.#currentCount++;
     this.#currentSumUs += whole;

@@ -53,7 +53,8 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   const { log, timers, files } = opening;
   const settings = withFewerClients(new Settings(config), files, log);
   const security = new TransportSecurity({ clock: nodeClock, timers, log }, settings);
-  const [folderStore, latency] = await Promise.all([opening.store, LatencyBook.open(timers)]);
+  const latency = new LatencyBook(timers);
+  const folderStore = await opening.store;
   const options = { ...nodeOptionsOf(config), commands: commandSetOf(keyFunctions) };
   const isDebugged = config.enableDebugCommand !== 'no';
   let opened: ClusterNode | undefined;

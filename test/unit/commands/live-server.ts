@@ -93,7 +93,7 @@ export class LiveServer {
     sizes: Sizes = {},
   ): Promise<LiveServer> {
     const timers = new NodeTimers();
-    const latencies = await LatencyBook.open(timers);
+    const latencies = new LatencyBook(timers);
     const world = { clock: nodeClock, timers, random: nodeRandom, transport: nodeTransport, latencies, log };
     const config = completeConfig({ port: 0, ...given });
     const alone = { host: '127.0.0.1', port: 1, peerPort: 2 };

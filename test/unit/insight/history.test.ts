@@ -40,7 +40,7 @@ async function openBook() {
     },
     endOfTurn: () => undefined,
   };
-  return { book: await LatencyBook.open(timers), next };
+  return { book: new LatencyBook(timers), next };
 }
 
 test('percentiles of packed and added histograms are those of all values, within 3 %', async (t) => {

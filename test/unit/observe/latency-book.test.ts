@@ -37,7 +37,7 @@ class Ticks implements Timers {
 
 async function open(): Promise<{ book: LatencyBook; ticks: Ticks }> {
   const ticks = new Ticks();
-  return { book: await LatencyBook.open(ticks), ticks };
+  return { book: new LatencyBook(ticks), ticks };
 }
 
 test('percentiles are those of the recorded values, within one in a hundred', async (t) => {

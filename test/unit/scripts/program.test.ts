@@ -14,6 +14,6 @@ test('a start of a node reads no comments of ours', (t) => {
 });
 
 test('a start of a node loads nothing for histogram logs, which it never writes', (t) => {
-  t.regex(program, /initWebAssembly/);
+  t.regex(program, /getValueAtPercentile/);
   t.notRegex(program, /HistogramLogWriter/);
 });

@@ -1,0 +1,30 @@
+/**
+ * For the bundler. V8 assumes that a module's imports, functions and `var`s may change, so optimised code loads and checks them at every use.
+ * Within a function it sees that they never do, and treats them as constants.
+ */
+
+const IMPORT = /^import (?:(\{[^}]*\}|\* as [\w$]+|[\w$]+) from )?["'][^"']+["'];/gm;
+const EXPORT = /^export (\{[^}]*\});$/m;
+
+/** Moves the code of one of esbuild's chunks into a function. Line numbers stay the same, for the source map. */
+export function inConstantScope(chunk) {
+  const [statement, list] = EXPORT.exec(chunk) ?? [];
+  // Entry points export nothing, and may await at the top level.
+  if (statement === undefined) return chunk;
+  const exported = [...new Set(specifiers(list).map((names) => names[0]))];
+  const assigned = exported.find((name) => chunk.includes(`  ${name} = `) && chunk.includes(`\nvar ${name};`));
+  if (assigned !== undefined) throw new Error(`The export ${assigned} is a variable, which a bundle cannot share.`);
+  const imports = [...chunk.matchAll(IMPORT)];
+  const imported = imports.flatMap(([, clause = '']) => specifiers(clause).map((names) => names.at(-1)));
+  const own = exported.filter((name) => !imported.includes(name));
+  const head = imports.map(([text]) => text.replaceAll('\n', ' ')).join(' ');
+  const body = chunk
+    .replace(IMPORT, (text) => text.replace(/[^\n]/g, ''))
+    .replace(EXPORT, () => `return { ${own} }; })(${imported}); ${statement}`);
+  return `${head} const { ${own} } = (function (${imported}) { ${body}`;
+}
+
+/** `{ a, b as c }` gives `[['a'], ['b', 'c']]`. */
+function specifiers(clause) {
+  return (clause.match(/[\w$*]+(?: as [\w$]+)?/g) ?? []).map((specifier) => specifier.split(' as '));
+}
