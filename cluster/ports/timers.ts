@@ -11,8 +11,8 @@ export interface Timers {
   every(periodMs: number, callback: () => void): Timer;
   /**
    * Runs `callback` once at the end of this turn of the event loop, when all present input has been handled. The node
-   * then sends what the turn has gathered: frames, store batches, replies. `isLast`: behind the others, so that it also
-   * sends what they bring.
+   * then sends what the turn has gathered: frames, store batches, replies. `isLast`: after the other callbacks, and
+   * within this tick even if one of them schedules it.
    */
   endOfTurn(callback: () => void, isLast?: boolean): void;
 }

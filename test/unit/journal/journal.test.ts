@@ -275,3 +275,19 @@ test('a key that is claimed while a row is made, and its generation closed, is s
   journal.forEachUnsettled(0 as Partition, ({ key }) => shown.push(key));
   t.deepEqual(shown.sort(), ['a', 'b', 'c']);
 });
+
+test('a write is acknowledged while the store is busy with a checkpoint', async (t) => {
+  const opened = await OpenedReplica.openWarm(new ManualWorld());
+  await opened.put('old', 'x', LOG);
+  const write = opened.store.write.bind(opened.store);
+  let checkpoints = 0;
+  opened.store.write = (writes, sync, done) => {
+    if (writes.some(({ key }) => key[0] === STORAGE_KIND.data)) checkpoints++;
+    else write(writes, sync, done);
+  };
+  await opened.world.timers.advance(90_000);
+  t.is(checkpoints, 1);
+  const { acknowledgement } = await opened.put('new', 'y', LOG);
+  await opened.world.timers.advance(5);
+  t.is(acknowledgement.answer, 'stored');
+});

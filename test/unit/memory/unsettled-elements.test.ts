@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { EntryTable } from '../../../cluster/memory/entry-table.js';
 import { UnsettledElements } from '../../../cluster/memory/unsettled-elements.js';
 import { BUFFER, LOG } from '../../../cluster/memory/waiters.js';
+import { NodeTimers } from '../../../cluster/ports/node-timers.js';
 import { Address, compareMarks } from '../../../cluster/ring/address.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { byMode } from '../../run-mode.js';
@@ -40,7 +41,10 @@ test('elements are found in the order of their rows, in both directions, whateve
             table.remove(entry);
           }
         }
+        // Later runs then meet both sorted and unsorted elements.
+        if (from % 2 === 0) elements.between(collection(0).element(''), collection(0).element(''), false);
       }
+      t.deepEqual([...elements.of(PARTITION)].sort(), Array.from(held.values(), ({ id }) => id).sort());
       const [from, to] = [one, other].map(([of, name]) => collection(of).element(String(name))).sort(compareMarks);
       const expected = Array.from(held.values())
         .filter(({ address }) => compareMarks(address, from) >= 0 && compareMarks(address, to) < 0)
@@ -62,7 +66,30 @@ test('the order of elements takes little memory beside them, in whatever order t
   for (let index = 0; index < count; index++) {
     elements.add(table.add(owner.element(`member:${(index * 7_919) % count}`), 0));
   }
+  elements.between(owner.element(''), owner.behindElements(), false);
   const each = (heapBytes() - before) / count;
   t.is([...elements.between(owner.element(''), owner.behindElements(), false)].length, count);
   t.true(each < 25, `${each} bytes`);
+});
+
+test('writes sort nothing, and a scan sorts a large backlog over many ticks', async (t) => {
+  const table = new EntryTable();
+  const elements = new UnsettledElements(table);
+  const owner = collection(0);
+  const compare = table.compare.bind(table);
+  const comparisons = [0];
+  table.compare = (id, mark) => {
+    comparisons[0]++;
+    return compare(id, mark);
+  };
+  for (let index = 0; index < 20_000; index++) elements.add(table.add(owner.element(`${index}`), 0));
+  t.deepEqual(comparisons, [0]);
+  const timers = new NodeTimers();
+  timers.endOfTurn = (callback) => {
+    comparisons.unshift(0);
+    callback();
+  };
+  await elements.prepare(PARTITION, timers);
+  t.is([...elements.between(owner.element(''), owner.behindElements(), false)].length, 20_000);
+  t.true(Math.max(...comparisons) < comparisons.reduce((a, b) => a + b) / 10);
 });

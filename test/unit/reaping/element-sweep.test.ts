@@ -1,10 +1,14 @@
 import test from 'ava';
+import { isLiveRecord } from '../../../cluster/memory/record.js';
 import { ElementSweep } from '../../../cluster/reaping/element-sweep.js';
 import { SWEEP_PAUSE_MS, SWEEP_PERIOD_MS } from '../../../cluster/reaping/limits.js';
 import { BUFFER } from '../../../cluster/replica/replica.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { ActorId } from '../../../cluster/version/actor.js';
+import { type ActorId, actorBytes } from '../../../cluster/version/actor.js';
 import { encodeObject } from '../../../cluster/version/codec.js';
+import { encodeReplacing, newestDot } from '../../../cluster/version/encoded.js';
+import { LARGE } from '../../../cluster/version/kinds.js';
+import { encodeHead } from '../../../cluster/version/large-collection.js';
 import { addressAt } from '../address-at.js';
 import { ScriptedNode } from '../scripted-node.js';
 
@@ -91,3 +95,34 @@ for (const [name, isAwaited, pauseMs] of [
     await scripted.world.timers.until(sweep.stop());
   });
 }
+
+test('a collection is scanned only if its header hides a row', async (t) => {
+  for (const hidesRow of [false, true]) {
+    const { scripted, owner, sweep } = await withRemains(0);
+    const { hybridClock, replica } = scripted.node;
+    const first = newestDot(replica.peek(owner.element('a')) ?? Buffer.alloc(0));
+    const value = encodeHead({
+      type: 'hash',
+      hidden: new Map(hidesRow ? [[ACTOR, first.counter]] : []),
+      grownFrom: new Map(),
+    });
+    const header = encodeReplacing(undefined, actorBytes(ACTOR), hybridClock.next(), {
+      tombstone: false,
+      kind: LARGE,
+      expiryMs: 0,
+      value,
+    });
+    replica.merge(owner, header, BUFFER, { stored: () => undefined });
+    const page = replica.elements.page.bind(replica.elements);
+    let isScanned = false;
+    replica.elements.page = (...range) => {
+      isScanned = true;
+      return page(...range);
+    };
+    sweep.start();
+    await scripted.advance(1.5 * SWEEP_PERIOD_MS);
+    t.is<boolean, boolean>(isScanned, hidesRow);
+    t.is(isLiveRecord(replica.peek(owner.element('a')) ?? Buffer.alloc(0)), !hidesRow);
+    await scripted.world.timers.until(sweep.stop());
+  }
+});

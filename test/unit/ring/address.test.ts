@@ -1,6 +1,14 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { Address, compareMarks, elementName, isElement, ownerKey } from '../../../cluster/ring/address.js';
+import {
+  Address,
+  addressName,
+  compareMarks,
+  elementName,
+  isElement,
+  ownerKey,
+  parseAddressName,
+} from '../../../cluster/ring/address.js';
 
 const PARTITIONS = 64;
 const binary = fc.uint8Array({ maxLength: 6 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
@@ -55,4 +63,13 @@ test('a usual key has the address of any other, whatever was asked for before', 
       t.deepEqual([usual, usual.name], [plain, plain.name]);
     }
   }
+});
+
+test('the name of an address gives back its database and key, so no two addresses share one', (t) => {
+  const keys = fc.string({ unit: fc.constantFrom('\0', '\x01', 'a'), maxLength: 4 });
+  fc.assert(
+    fc.property(fc.constantFrom(0, 1, 97, 128), keys, (db, key) => {
+      t.deepEqual(parseAddressName(addressName(db, key)), { db, key });
+    }),
+  );
 });

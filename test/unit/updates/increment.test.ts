@@ -2,9 +2,10 @@ import test from 'ava';
 import fc from 'fast-check';
 import { applyChange, type Change } from '../../../cluster/updates/change.js';
 import type { Applying } from '../../../cluster/updates/held.js';
+import { incrementQuickly } from '../../../cluster/updates/increment.js';
 import { incrementWithin } from '../../../cluster/updates/increment-within.js';
 import { appendChange } from '../../../cluster/updates/string-operations.js';
-import type { ActorId } from '../../../cluster/version/actor.js';
+import { type ActorId, actorBytes } from '../../../cluster/version/actor.js';
 import { decodeObject, encodeObject, objectFault } from '../../../cluster/version/codec.js';
 import { encodeCounter, epochOfFlush, NEVER_WRITTEN, TOTALS_MAX } from '../../../cluster/version/counter.js';
 import { startingAt } from '../../../cluster/version/counter-fold.js';
@@ -311,4 +312,17 @@ test('INCREX adds up too, and the expiry that was given last counts', (t) => {
   t.is(replicas.incr(2), '11');
   replicas.mergeAll();
   for (const replica of ACTORS.keys()) t.is(replicas.shown(replica), `36@${LATER_MS + 1}`);
+});
+
+test('the fast path writes the same first increment of a missing key as the general one', (t) => {
+  fc.assert(
+    fc.property(fc.integer(), fc.constantFrom(...ACTORS), fc.nat(2), (by, actor, flushed) => {
+      const change = { kind: 'increment', by: { units: BigInt(by), scale: 0 }, isFloat: false } as const;
+      const absentEpoch = epochOfFlush(flushed);
+      t.deepEqual(
+        incrementQuickly(null, change, actorBytes(actor), NOW_MS, absentEpoch),
+        applyChange(null, change, { nowMs: NOW_MS, newestDecides: true, actor, absentEpoch }),
+      );
+    }),
+  );
 });
