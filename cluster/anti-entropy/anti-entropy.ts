@@ -40,8 +40,6 @@ export interface PartitionSync {
 }
 
 export class AntiEntropy implements BackgroundTask {
-  readonly #node: ExchangeNode;
-  readonly #periodMs: number;
   readonly #pause: Pause;
   readonly #last = new Map<Partition, LastExchange>();
   #timer: Timer | undefined;
@@ -51,26 +49,27 @@ export class AntiEntropy implements BackgroundTask {
   #stopped = false;
 
   /** With `periodMs` 0 only `exchangeNow` runs exchanges. */
-  constructor(node: ExchangeNode, periodMs: number) {
-    this.#node = node;
-    this.#periodMs = periodMs;
+  constructor(
+    private readonly node: ExchangeNode,
+    private readonly periodMs: number,
+  ) {
     this.#pause = new Pause(node.world.timers);
   }
 
   /** Lets this node answer its peers. */
   answerOn(queries: Queries): void {
-    const { world, replica, forest, governor } = this.#node;
+    const { world, replica, forest, governor } = this.node;
     queries.on(QUERY_KIND.treeNodes, answerTreeNodes(forest));
     queries.on(QUERY_KIND.leafKeys, new LeafKeyAnswers(world, replica, forest, governor).answer);
   }
 
   start(): void {
-    if (this.#periodMs === 0) return;
-    const { timers, random } = this.#node.world;
+    if (this.periodMs === 0) return;
+    const { timers, random } = this.node.world;
     // The first delay is random, so that nodes that were started together do not exchange at the same moment.
-    this.#timer = timers.after(1 + random.below(this.#periodMs), () => {
+    this.#timer = timers.after(1 + random.below(this.periodMs), () => {
       this.#tick();
-      this.#timer = timers.every(this.#periodMs, () => this.#tick());
+      this.#timer = timers.every(this.periodMs, () => this.#tick());
     });
   }
 
@@ -83,7 +82,7 @@ export class AntiEntropy implements BackgroundTask {
 
   /** The state of each partition, or of one. */
   status(only?: Partition): PartitionSync[] {
-    const { forest } = this.#node;
+    const { forest } = this.node;
     const partitions = Array.from({ length: forest.partitionCount }, (_, i) => i as Partition);
     return partitions
       .filter((partition) => only === undefined || partition === only)
@@ -107,7 +106,7 @@ export class AntiEntropy implements BackgroundTask {
    * they are the same then. Never rejects.
    */
   async compareAll(peer: Peer): Promise<boolean> {
-    const all = sharedTrees(this.#node, peer.id, undefined, true).length;
+    const all = sharedTrees(this.node, peer.id, undefined, true).length;
     const { fault, partitions, trees } = await this.#enqueue(peer, undefined, 0);
     return fault === undefined && trees.length === all && [...partitions.values()].every(({ failed }) => failed === 0);
   }
@@ -121,14 +120,14 @@ export class AntiEntropy implements BackgroundTask {
   #tick(): void {
     if (this.#waiting > 0) return;
     const partners = this.#partners();
-    const peer = partners[partners.length < 2 ? 0 : this.#node.world.random.below(partners.length)];
+    const peer = partners[partners.length < 2 ? 0 : this.node.world.random.below(partners.length)];
     if (peer !== undefined) void this.#enqueue(peer);
   }
 
   #partners(only?: Partition): Peer[] {
     if (this.#stopped) return [];
-    const sharing = nodesSharingTrees(this.#node, only);
-    return [...this.#node.peers.values()].filter((peer) => peer.reachable() && sharing.has(peer.id));
+    const sharing = nodesSharingTrees(this.node, only);
+    return [...this.node.peers.values()].filter((peer) => peer.reachable() && sharing.has(peer.id));
   }
 
   #enqueue(peer: Peer, only?: Partition, recentMs?: number): Promise<ExchangeReport> {
@@ -139,15 +138,15 @@ export class AntiEntropy implements BackgroundTask {
   }
 
   async #exchange(peer: Peer, only?: Partition, recentMs?: number): Promise<ExchangeReport> {
-    const shared = sharedTrees(this.#node, peer.id, only);
-    const report = await new Exchange(this.#node, peer, this.#pause, recentMs).run(shared);
+    const shared = sharedTrees(this.node, peer.id, only);
+    const report = await new Exchange(this.node, peer, this.#pause, recentMs).run(shared);
     this.#waiting--;
     this.#note(report);
     return report;
   }
 
   #note({ peer, atMs, partitions, fault }: ExchangeReport): void {
-    const { counters, world } = this.#node;
+    const { counters, world } = this.node;
     let repaired = 0;
     for (const [partition, totals] of partitions) {
       this.#last.set(partition, { peer, atMs, ...totals });
@@ -160,7 +159,7 @@ export class AntiEntropy implements BackgroundTask {
   }
 
   #root(partition: Partition): string {
-    const { forest } = this.#node;
+    const { forest } = this.node;
     const sum = Buffer.alloc(HASH_BYTES);
     const root = Buffer.alloc(HASH_BYTES);
     for (const n of forest.ns) {

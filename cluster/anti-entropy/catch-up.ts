@@ -26,18 +26,16 @@ interface CatchUpParts {
 }
 
 export class CatchUp implements BackgroundTask {
-  readonly #around: CatchUpParts;
   readonly #pause: Pause;
   #running: Promise<void> | undefined;
   #isStopped = false;
 
-  constructor(around: CatchUpParts) {
-    this.#around = around;
+  constructor(private readonly around: CatchUpParts) {
     this.#pause = new Pause(around.timers);
   }
 
   start(): void {
-    this.#around.leads.onComingIn(() => this.#begin());
+    this.around.leads.onComingIn(() => this.#begin());
     this.#begin();
   }
 
@@ -55,7 +53,7 @@ export class CatchUp implements BackgroundTask {
   }
 
   async #run(): Promise<void> {
-    const { leads } = this.#around;
+    const { leads } = this.around;
     let caughtUp: number | undefined;
     // It may be out by then, and begins anew when it comes in again.
     while (leads.lastIn !== caughtUp && !this.#isStopped) {
@@ -68,7 +66,7 @@ export class CatchUp implements BackgroundTask {
 
   /** False: this node was out again meanwhile, or it stops. */
   async #hasMetEnough(since: number): Promise<boolean> {
-    const { leads, memberCount, others, writersMin } = this.#around;
+    const { leads, memberCount, others, writersMin } = this.around;
     const met = new Set<NodeId>();
     while (leads.lastIn === since) {
       for (const peer of others.values()) {
@@ -84,6 +82,6 @@ export class CatchUp implements BackgroundTask {
   async #meets(peer: Peer): Promise<boolean> {
     const owed = await ask(peer, QUERY_KIND.leads, ASK_OWED);
     if (typeof owed === 'string' || owed.length !== 4 || owed.readUInt32LE(0) > 0) return false;
-    return this.#around.compare(peer);
+    return this.around.compare(peer);
   }
 }

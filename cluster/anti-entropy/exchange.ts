@@ -88,21 +88,20 @@ export function nodesSharingTrees({ routes, forest }: ExchangeNode, only?: Parti
 }
 
 export class Exchange {
-  readonly #node: ExchangeNode;
-  readonly #peer: Peer;
   readonly #treePeer: TreePeer;
-  readonly #pause: Pause;
   readonly #recentMs: number;
   readonly #partitions = new Map<Partition, RepairTotals>();
   #trees: readonly SharedTree[] = [];
 
   /** `recentMs`: writes that arrived here within this time are left for another exchange. 0: none are. */
-  constructor(node: ExchangeNode, peer: Peer, pause: Pause, recentMs: number = RECENT_MS) {
+  constructor(
+    private readonly node: ExchangeNode,
+    private readonly peer: Peer,
+    private readonly pause: Pause,
+    recentMs: number = RECENT_MS,
+  ) {
     this.#recentMs = recentMs;
-    this.#node = node;
-    this.#peer = peer;
     this.#treePeer = new TreePeer(node, peer, pause);
-    this.#pause = pause;
   }
 
   /** Exchanges the keys of these trees. Never rejects because of the peer or the store. */
@@ -115,12 +114,12 @@ export class Exchange {
       else if (error instanceof StoreError) fault = 'store';
       else throw error;
     }
-    const atMs = this.#node.world.clock.nowMs();
-    return { peer: this.#peer.id, atMs, partitions: this.#partitions, trees: this.#trees, fault };
+    const atMs = this.node.world.clock.nowMs();
+    return { peer: this.peer.id, atMs, partitions: this.#partitions, trees: this.#trees, fault };
   }
 
   async #run(shared: readonly SharedTree[]): Promise<void> {
-    const { trees, differing } = await compareTrees(this.#node.forest, this.#treePeer, shared, this.#pause);
+    const { trees, differing } = await compareTrees(this.node.forest, this.#treePeer, shared, this.pause);
     this.#trees = trees;
     for (const { partition } of trees) this.#partitions.set(partition, { pushed: 0, pulled: 0, failed: 0 });
     for (const leaves of differing) await this.#exchangeLeaves(leaves);
@@ -128,7 +127,7 @@ export class Exchange {
 
   /** Goes through the keys of these leaves in order, a page of each node at a time. */
   async #exchangeLeaves(leaves: LeafKeys): Promise<void> {
-    const { hybridClock, replica, forest } = this.#node;
+    const { hybridClock, replica, forest } = this.node;
     let after: KeyMark | undefined;
     for (;;) {
       await this.#treePeer.admit(pageUnits(forest, leaves.partition));
@@ -150,9 +149,9 @@ export class Exchange {
       bytes += difference.bytes;
       if (slice.length < REPAIR_KEYS && bytes < REPAIR_BYTES && i < found.length - 1) continue;
       await this.#treePeer.admit(slice.length);
-      const outcomes = await Promise.all(slice.map((each) => repair(this.#node, this.#peer, partition, each)));
+      const outcomes = await Promise.all(slice.map((each) => repair(this.node, this.peer, partition, each)));
       for (const outcome of outcomes) this.#count(partition, outcome);
-      if (!this.#peer.reachable()) throw new ExchangeFault('unreachable');
+      if (!this.peer.reachable()) throw new ExchangeFault('unreachable');
       slice = [];
       bytes = 0;
     }
@@ -162,7 +161,7 @@ export class Exchange {
     const totals = this.#partitions.get(partition);
     if (totals === undefined || outcome === 'nothing to do') return;
     totals[outcome]++;
-    const { counters } = this.#node;
+    const { counters } = this.node;
     if (outcome === 'pushed') counters.exchange_keys_pushed++;
     else if (outcome === 'pulled') counters.exchange_keys_pulled++;
   }

@@ -28,20 +28,19 @@ const BUILT = 2;
 const EMPTY = new MerkleTree();
 
 export class MerkleForest implements RecordObserver {
-  readonly partitionCount: number;
   /** Each N that a keyspace has, in ascending order. */
   readonly ns: readonly number[];
 
-  readonly #keyspaces: Keyspaces;
   /** Whether all keys have the same N, so that no key needs to be checked. */
   readonly #isOne: boolean;
   readonly #states: Uint8Array;
   /** By the index of the N in `ns`, then by partition. A tree is made with its first key. */
   readonly #trees: (MerkleTree | undefined)[];
 
-  constructor(partitionCount: number, keyspaces: Keyspaces) {
-    this.partitionCount = partitionCount;
-    this.#keyspaces = keyspaces;
+  constructor(
+    readonly partitionCount: number,
+    private readonly keyspaces: Keyspaces,
+  ) {
     this.ns = keyspaces.ns;
     this.#isOne = keyspaces.ns.length === 1;
     this.#states = new Uint8Array(partitionCount);
@@ -102,7 +101,7 @@ export class MerkleForest implements RecordObserver {
 
   /** The N of the trees that contain this key. */
   nOf(row: KeyMark): number {
-    return this.#keyspaces.ofRow(row).n;
+    return this.keyspaces.ofRow(row).n;
   }
 
   /** The index in `ns` of the N of the trees that contain this key. */

@@ -12,15 +12,11 @@ import { decodeTreeAnswer, encodeTreeQuestion, type TreeNodes } from './tree-nod
 
 /** The other node of an exchange: sends it questions about its trees. Rejects with `ExchangeFault`. */
 export class TreePeer {
-  readonly #node: ExchangeNode;
-  readonly #peer: Peer;
-  readonly #pause: Pause;
-
-  constructor(node: ExchangeNode, peer: Peer, pause: Pause) {
-    this.#node = node;
-    this.#peer = peer;
-    this.#pause = pause;
-  }
+  constructor(
+    private readonly node: ExchangeNode,
+    private readonly peer: Peer,
+    private readonly pause: Pause,
+  ) {}
 
   /** The hashes of these nodes in its trees, at most TREE_NODES_MAX. Undefined for a tree that can't be used. */
   async treeNodes(asked: readonly TreeNodes[]): Promise<(Buffer | undefined)[]> {
@@ -41,19 +37,19 @@ export class TreePeer {
         if (!isBetween(page, after, upTo)) throw new ExchangeFault('malformed');
         return page;
       }
-      if (!(await this.#pause.sleep(BUSY_PAUSE_MS))) throw new ExchangeFault('stopped');
+      if (!(await this.pause.sleep(BUSY_PAUSE_MS))) throw new ExchangeFault('stopped');
     }
     throw new ExchangeFault('busy');
   }
 
   /** Waits for this node's own governor. */
   async admit(units: number): Promise<void> {
-    if (!(await this.#node.governor.admit('exchange', units))) throw new ExchangeFault('stopped');
+    if (!(await this.node.governor.admit('exchange', units))) throw new ExchangeFault('stopped');
   }
 
   async #ask(kind: number, question: Buffer): Promise<Buffer> {
-    const answer = await ask(this.#peer, kind, question);
-    const { counters } = this.#node;
+    const answer = await ask(this.peer, kind, question);
+    const { counters } = this.node;
     counters.exchange_tree_bytes += question.length;
     if (typeof answer === 'string') throw new ExchangeFault(answer);
     counters.exchange_tree_bytes += answer.length;

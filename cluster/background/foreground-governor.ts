@@ -52,9 +52,6 @@ const TICK_US = TICK_MS * US_PER_MS;
 const TICKS_REMEMBERED = RECENT_TICKS * (MINUTE_STRETCHES + 2);
 
 export class ForegroundGovernor implements Governor {
-  readonly #world: Pick<World, 'clock' | 'timers'>;
-  readonly #dirtyShare: () => number;
-  readonly #peers: StrainSource;
   readonly #pace: Pace;
   readonly #foreground: Foreground;
   readonly #loopDelay = new SlidingHistogram(RECENT_TICKS);
@@ -77,15 +74,12 @@ export class ForegroundGovernor implements Governor {
 
   /** `dirtyShare`: unwritten bytes as a share of the memory for objects. */
   constructor(
-    world: Pick<World, 'clock' | 'timers'>,
+    private readonly world: Pick<World, 'clock' | 'timers'>,
     options: PaceOptions,
     requestTimeoutMs: number,
-    peers: StrainSource,
-    dirtyShare: () => number,
+    private readonly peers: StrainSource,
+    private readonly dirtyShare: () => number,
   ) {
-    this.#world = world;
-    this.#peers = peers;
-    this.#dirtyShare = dirtyShare;
     this.#pace = new Pace(options);
     this.#foreground = new Foreground(requestTimeoutMs);
     this.#filledUs = world.clock.monotonicUs();
@@ -147,7 +141,7 @@ export class ForegroundGovernor implements Governor {
 
   /** Whether there are clients, here or at peers. */
   get #isBusy(): boolean {
-    return this.#pace.strain.isBusy || this.#peers.worst().isBusy;
+    return this.#pace.strain.isBusy || this.peers.worst().isBusy;
   }
 
   #note(work: BackgroundWork, units: number): void {
@@ -158,7 +152,7 @@ export class ForegroundGovernor implements Governor {
   #pumpLater(): void {
     if (this.#pumping) return;
     this.#pumping = true;
-    this.#world.timers.endOfTurn(this.#pump);
+    this.world.timers.endOfTurn(this.#pump);
   }
 
   /** Runs one slice. The next one runs in another turn, after the requests that have arrived by then. */
@@ -179,7 +173,7 @@ export class ForegroundGovernor implements Governor {
   };
 
   #fill(): void {
-    const nowUs = this.#world.clock.monotonicUs();
+    const nowUs = this.world.clock.monotonicUs();
     const keysAMs = this.#pace.rate / MS_PER_S;
     const gained = ((nowUs - this.#filledUs) / US_PER_MS) * keysAMs;
     this.#keys = Math.min(this.#keys + gained, Math.max(1, keysAMs * BURST_MS));
@@ -187,16 +181,16 @@ export class ForegroundGovernor implements Governor {
   }
 
   #pauseFor(ms: number): void {
-    const dueUs = this.#world.clock.monotonicUs() + ms * US_PER_MS;
-    this.#pause = this.#world.timers.after(ms, () => {
+    const dueUs = this.world.clock.monotonicUs() + ms * US_PER_MS;
+    this.#pause = this.world.timers.after(ms, () => {
       this.#pause = undefined;
-      this.#loopDelay.record(this.#world.clock.monotonicUs() - dueUs);
+      this.#loopDelay.record(this.world.clock.monotonicUs() - dueUs);
       this.#pumpLater();
     });
   }
 
   #tick(): void {
-    const nowUs = this.#world.clock.monotonicUs();
+    const nowUs = this.world.clock.monotonicUs();
     this.#loopDelay.record(nowUs - this.#tickedUs - TICK_US);
     this.#tickedUs = nowUs;
     const isIdle = this.#admittedInTick === 0 && this.#queue.isEmpty;
@@ -209,14 +203,14 @@ export class ForegroundGovernor implements Governor {
   #wake(): void {
     if (this.#stopped) return;
     this.#makeUp();
-    this.#tickedUs = this.#world.clock.monotonicUs();
-    this.#ticking = this.#world.timers.every(TICK_MS, () => this.#tick());
+    this.#tickedUs = this.world.clock.monotonicUs();
+    this.#ticking = this.world.timers.every(TICK_MS, () => this.#tick());
   }
 
   /** Does the work of the ticks that were left out. */
   #makeUp(): void {
     if (this.#ticking !== undefined || this.#stopped) return;
-    const missed = Math.floor((this.#world.clock.monotonicUs() - this.#tickedUs) / TICK_US);
+    const missed = Math.floor((this.world.clock.monotonicUs() - this.#tickedUs) / TICK_US);
     for (let left = Math.min(missed, TICKS_REMEMBERED); left > 0; left--) this.#look();
     this.#tickedUs += missed * TICK_US;
   }
@@ -229,7 +223,7 @@ export class ForegroundGovernor implements Governor {
     this.#foreground.tick(isAlone && this.#wasAlone);
     this.#wasAlone = isAlone;
     const isWorking = this.#admittedInTick > 0 || !this.#queue.isEmpty;
-    if (isWorking && this.#workTicks % STRAIN_PERIOD_TICKS === 0) this.#peers.askAll();
+    if (isWorking && this.#workTicks % STRAIN_PERIOD_TICKS === 0) this.peers.askAll();
     this.#workTicks = isWorking ? this.#workTicks + 1 : 0;
     const rateBefore = this.#pace.rate;
     const isAnew = this.#pace.tick({
@@ -238,10 +232,10 @@ export class ForegroundGovernor implements Governor {
       minuteP99Us: this.#foreground.minuteP99Us(),
       aloneP99Us: this.#foreground.aloneP99Us(),
       loopDelayUs: this.#loopDelayUs(),
-      dirtyShare: this.#dirtyShare(),
+      dirtyShare: this.dirtyShare(),
       isWorking,
       usedShare: (this.#admittedInTick * MS_PER_S) / (rateBefore * TICK_MS),
-      peers: this.#peers.worst(),
+      peers: this.peers.worst(),
     });
     this.#admittedInTick = 0;
     if (isAnew) {

@@ -59,15 +59,13 @@ export class Pace {
   targetUs: number;
   /** The load of this node, for its peers. */
   strain: Strain = AT_REST;
-  readonly #options: PaceOptions;
   #rate: number;
   /** The last rate that did not hurt clients. When clients come back, the rate begins here. */
   #borne: number;
   #settling = 0;
   #sinceLook = 0;
 
-  constructor(options: PaceOptions) {
-    this.#options = options;
+  constructor(private readonly options: PaceOptions) {
     // It is not known yet whether clients would suffer.
     this.#rate = options.rateMin;
     this.#borne = options.rateMin;
@@ -76,17 +74,17 @@ export class Pace {
 
   /** Keys a second, now. */
   get rate(): number {
-    return this.#isLooking ? this.#options.rateMin : this.#rate;
+    return this.#isLooking ? this.options.rateMin : this.#rate;
   }
 
   /** Whether the rate is the lowest possible. */
   get isLowest(): boolean {
-    return this.rate <= this.#options.rateMin;
+    return this.rate <= this.options.rateMin;
   }
 
   /** The rate as a share of the highest rate. */
   get share(): number {
-    return this.rate / this.#options.rateMax;
+    return this.rate / this.options.rateMax;
   }
 
   /** Sets the rate for the next tick. Returns whether the measurements of the last seconds no longer count. */
@@ -120,7 +118,7 @@ export class Pace {
 
   /** Whether this tick is part of a measurement without background work, or ends one. */
   #look(isBusy: boolean): boolean {
-    const isDue = this.#options.targetMs === 0 && isBusy && this.#rate > this.#options.rateMin;
+    const isDue = this.options.targetMs === 0 && isBusy && this.#rate > this.options.rateMin;
     if (!isDue) {
       this.#sinceLook = 0;
       return false;
@@ -150,11 +148,11 @@ export class Pace {
   }
 
   #bounded(rate: number): number {
-    return Math.min(this.#options.rateMax, Math.max(this.#options.rateMin, rate));
+    return Math.min(this.options.rateMax, Math.max(this.options.rateMin, rate));
   }
 
   #target(aloneP99Us: number | undefined): number {
-    if (this.#options.targetMs > 0) return this.#options.targetMs * 1000;
+    if (this.options.targetMs > 0) return this.options.targetMs * 1000;
     return Math.min(TARGET_US_MAX, Math.max(TARGET_US_MIN, TARGET_FACTOR * (aloneP99Us ?? 0)));
   }
 }

@@ -7,14 +7,11 @@ interface Sleep {
 
 /** Sleeps of a background task. Stopping the task ends them. */
 export class Pause {
-  readonly #timers: Timers;
   readonly #sleeping = new Set<Sleep>();
   readonly #ends: (() => void)[] = [];
   #stopped = false;
 
-  constructor(timers: Timers) {
-    this.#timers = timers;
-  }
+  constructor(private readonly timers: Timers) {}
 
   get isStopped(): boolean {
     return this.#stopped;
@@ -28,7 +25,7 @@ export class Pause {
           this.#sleeping.delete(sleep);
           resolve();
         };
-        const sleep: Sleep = { timer: this.#timers.after(delayMs, wake), wake };
+        const sleep: Sleep = { timer: this.timers.after(delayMs, wake), wake };
         this.#sleeping.add(sleep);
       });
     }
@@ -38,7 +35,7 @@ export class Pause {
   /** Resolves so long after the task was stopped. */
   whenStoppedFor(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      const end = (): void => void this.#timers.after(ms, resolve);
+      const end = (): void => void this.timers.after(ms, resolve);
       if (this.#stopped) end();
       else this.#ends.push(end);
     });

@@ -13,25 +13,23 @@ import { AT_REST, decodeStrain, encodeStrain, type Strain, worst } from './strai
  * spare nobody. They are asked only while background work runs here.
  */
 export class PeerStrains {
-  readonly #clock: World['clock'];
-  readonly #peers: Pick<PeerSet, 'values'>;
   readonly #told = new Map<NodeId, { readonly strain: Strain; readonly atUs: number }>();
   readonly #asked = new Set<NodeId>();
   #turn = 0;
   /** When the last answer arrived. */
   #toldUs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: World['clock'], peers: Pick<PeerSet, 'values'>) {
-    this.#clock = clock;
-    this.#peers = peers;
-  }
+  constructor(
+    private readonly clock: World['clock'],
+    private readonly peers: Pick<PeerSet, 'values'>,
+  ) {}
 
   /**
    * Asks the peers whose turn it is, or all if there are few. Leaves out those that can't be reached or still owe an
    * answer.
    */
   askAll(): void {
-    const peers = [...this.#peers.values()];
+    const peers = [...this.peers.values()];
     for (let left = Math.min(STRAIN_ASKED_MAX, peers.length); left > 0; left--) {
       this.#turn = (this.#turn + 1) % peers.length;
       const peer = peers[this.#turn];
@@ -41,7 +39,7 @@ export class PeerStrains {
 
   /** The worst of the recent answers. */
   worst(): Strain {
-    const sinceUs = this.#clock.monotonicUs() - STRAIN_GOOD_US;
+    const sinceUs = this.clock.monotonicUs() - STRAIN_GOOD_US;
     if (this.#toldUs < sinceUs) return AT_REST;
     return worst([...this.#told.values()].filter(({ atUs }) => atUs >= sinceUs).map(({ strain }) => strain));
   }
@@ -52,7 +50,7 @@ export class PeerStrains {
     this.#asked.delete(peer.id);
     const strain = typeof answer === 'string' ? undefined : decodeStrain(answer);
     if (strain === undefined) return;
-    this.#toldUs = this.#clock.monotonicUs();
+    this.#toldUs = this.clock.monotonicUs();
     this.#told.set(peer.id, { strain, atUs: this.#toldUs });
   }
 }

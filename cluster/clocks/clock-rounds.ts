@@ -15,20 +15,17 @@ import { ASKED_A_ROUND, LOG_AGAIN_US, LOOK_MS, ROUND_MS } from './limits.js';
 import type { ClockVerdict, WallClock } from './wall-clock.js';
 
 export class ClockRounds implements BackgroundTask {
-  readonly #world: Pick<World, 'timers' | 'log'>;
-  readonly #wall: WallClock;
-  readonly #hybridClock: HybridClock;
-  readonly #peers: Peers;
   #timers: readonly Timer[] = [];
   #turn = 0;
   #logged: ClockVerdict = 'right';
   #loggedUs = 0;
 
-  constructor(world: Pick<World, 'timers' | 'log'>, wall: WallClock, hybridClock: HybridClock, peers: Peers) {
-    this.#world = world;
-    this.#wall = wall;
-    this.#hybridClock = hybridClock;
-    this.#peers = peers;
+  constructor(
+    private readonly world: Pick<World, 'timers' | 'log'>,
+    private readonly wall: WallClock,
+    private readonly hybridClock: HybridClock,
+    private readonly peers: Peers,
+  ) {
     peers.onAdded((peer) => {
       peer.onReachableChange((reachable) => {
         if (reachable) void this.#ask(peer);
@@ -38,7 +35,7 @@ export class ClockRounds implements BackgroundTask {
   }
 
   start(): void {
-    const { timers } = this.#world;
+    const { timers } = this.world;
     this.#timers = [timers.every(LOOK_MS, () => this.#look()), timers.every(ROUND_MS, () => this.#round())];
   }
 
@@ -51,12 +48,12 @@ export class ClockRounds implements BackgroundTask {
   readonly answer: AnswerQuery = (_from, body, answer) => {
     const told = decodeTime(body);
     // A node that is about to open has no time yet.
-    if (told !== undefined && told.us > 0) this.#hybridClock.follow(told.us, told.leaps);
-    answer(encodeClocks(this.#wall.machineMs(), this.#hybridClock));
+    if (told !== undefined && told.us > 0) this.hybridClock.follow(told.us, told.leaps);
+    answer(encodeClocks(this.wall.machineMs(), this.hybridClock));
   };
 
   #round(): void {
-    const peers = [...this.#peers.values()].filter((peer) => peer.reachable());
+    const peers = [...this.peers.values()].filter((peer) => peer.reachable());
     for (let asked = 0; asked < Math.min(ASKED_A_ROUND, peers.length); asked++) {
       this.#turn = (this.#turn + 1) % peers.length;
       const peer = peers[this.#turn];
@@ -65,33 +62,33 @@ export class ClockRounds implements BackgroundTask {
   }
 
   async #ask(peer: Peer): Promise<void> {
-    const askedUs = this.#wall.monotonicUs();
-    const answer = await ask(peer, QUERY_KIND.clock, encodeTime(this.#hybridClock));
+    const askedUs = this.wall.monotonicUs();
+    const answer = await ask(peer, QUERY_KIND.clock, encodeTime(this.hybridClock));
     const told = typeof answer === 'string' ? undefined : decodeClocks(answer);
     if (told === undefined) return;
-    this.#hybridClock.follow(told.us, told.leaps);
-    this.#wall.heard(peer.id, told.wallUs, askedUs);
+    this.hybridClock.follow(told.us, told.leaps);
+    this.wall.heard(peer.id, told.wallUs, askedUs);
     this.#report();
   }
 
   #look(): void {
-    this.#wall.look();
+    this.wall.look();
     this.#report();
   }
 
   /** A line for each change of the verdict, and one now and then while the clock is not right. */
   #report(): void {
-    const { machineAheadMs, verdict } = this.#wall;
-    const nowUs = this.#wall.monotonicUs();
+    const { machineAheadMs, verdict } = this.wall;
+    const nowUs = this.wall.monotonicUs();
     if (verdict === this.#logged && (verdict === 'right' || nowUs - this.#loggedUs < LOG_AGAIN_US)) return;
     this.#logged = verdict;
     this.#loggedUs = nowUs;
-    const { log } = this.#world;
+    const { log } = this.world;
     if (verdict === 'right') log.info({}, "this machine's clock is right again");
     else if (verdict === 'wrong') {
       log.error({ aheadMs: machineAheadMs }, "this machine's clock is wrong: the node goes by those of the others");
     } else {
-      const aheadMs = [...this.#peers.values()].map(({ id }) => this.#wall.aheadMs(id) ?? '').join(' ');
+      const aheadMs = [...this.peers.values()].map(({ id }) => this.wall.aheadMs(id) ?? '').join(' ');
       log.error({ aheadMs }, 'the clocks of the nodes differ, and no majority says the same: expiry may be off');
     }
   }

@@ -24,7 +24,6 @@ export type ClockVerdict = 'right' | 'wrong' | 'undecided';
 const GRAIN_US = 2_000;
 
 export class WallClock implements Clock {
-  readonly #machine: Clock;
   readonly #answers = new Map<NodeId, readonly Answer[]>();
   /** Ahead of the monotonic clock. */
   #offsetUs: number;
@@ -34,20 +33,19 @@ export class WallClock implements Clock {
   #hasOthers = false;
   #isSure = true;
 
-  constructor(machine: Clock) {
-    this.#machine = machine;
+  constructor(private readonly machine: Clock) {
     this.#ownUs = this.#readMachine();
     this.#offsetUs = this.#ownUs;
   }
 
   /** HOT PATH. */
   nowMs(): number {
-    return Math.floor((this.#machine.monotonicUs() + this.#offsetUs) / 1000);
+    return Math.floor((this.machine.monotonicUs() + this.#offsetUs) / 1000);
   }
 
   /** HOT PATH. */
   monotonicUs(): number {
-    return this.#machine.monotonicUs();
+    return this.machine.monotonicUs();
   }
 
   get verdict(): ClockVerdict {
@@ -84,12 +82,12 @@ export class WallClock implements Clock {
 
   /** What the machine's clock shows: this is told to others. */
   machineMs(): number {
-    return this.#machine.nowMs();
+    return this.machine.nowMs();
   }
 
   /** Another node has told its wall clock, in answer to a question of `askedUs` (monotonic). */
   heard(node: NodeId, wallUs: number, askedUs: number): void {
-    const nowUs = this.#machine.monotonicUs();
+    const nowUs = this.machine.monotonicUs();
     const answer = { offsetUs: Math.round(wallUs - (askedUs + nowUs) / 2), roundTripUs: nowUs - askedUs, atUs: nowUs };
     // Those that both can't be true were before the clock was set.
     const before = (this.#answers.get(node) ?? []).filter(
@@ -127,14 +125,14 @@ export class WallClock implements Clock {
   }
 
   #heardOfLate(): number[] {
-    const sinceUs = this.#machine.monotonicUs() - ANSWER_US_MAX;
+    const sinceUs = this.machine.monotonicUs() - ANSWER_US_MAX;
     return [...this.#answers.values()].flatMap((answers) =>
       (answers[0]?.atUs ?? 0) < sinceUs ? [] : [bestOf(answers)],
     );
   }
 
   #readMachine(): number {
-    return this.#machine.nowMs() * 1000 - this.#machine.monotonicUs();
+    return this.machine.nowMs() * 1000 - this.machine.monotonicUs();
   }
 }
 

@@ -15,15 +15,12 @@ import type { CommitPart } from '../executor/remote-leaders.js';
 import type { Failure } from '../failure.js';
 import { isReachable } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
-import type { DurabilityPlan } from '../quorum/durability.js';
-import { durabilityPlan } from '../quorum/durability.js';
+import { type DurabilityPlan, durabilityPlan } from '../quorum/durability.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 import { beforeWriting, isNothingDone } from '../quorum/outcome.js';
 import { QUORUM_MET, QUORUM_PENDING, Tally } from '../quorum/tally.js';
 import type { FinalRow } from '../quorum/write-all.js';
-import { writeAll } from '../quorum/write-all.js';
-import type { NodeId } from '../ring/ring.js';
 import { readable } from '../wire/byte-fields.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';
@@ -34,7 +31,7 @@ import { encodeQuestion, failureIn } from './lock-messages.js';
 interface Participants {
   readonly quorum: QuorumDependencies;
   readonly grants: Grants;
-  readonly self: NodeId;
+  write(rows: readonly FinalRow[], scope: 'part'): Promise<Failure | undefined>;
   unlock(peer: Peer | undefined, id: number, mayLackRows: boolean): void;
   forgetLater(peer: Peer, id: number): void;
 }
@@ -73,7 +70,7 @@ async function commitAt(
   needed: number,
   plan: DurabilityPlan,
 ): Promise<Failure | undefined> {
-  const { quorum, grants, self } = client;
+  const { quorum, grants } = client;
   const rows = parts.flatMap((part) => part.rows);
   const bytes = rows.reduce((sum, { object }) => sum + object.length, 0);
   const partOf = (peer: Peer | undefined): Pick<CommitPart, 'rows'> =>
@@ -83,13 +80,8 @@ async function commitAt(
   let mayPeerHave = false;
   const answers = peers.map(async (peer) => {
     const own = partOf(peer);
-    const question = {
-      kind: 'commit',
-      id,
-      own: own.rows.length,
-      changed: ownFirst(own, parts),
-      durability: plan.remote,
-    } as const;
+    const changed = ownFirst(own, parts);
+    const question = { kind: 'commit', id, own: own.rows.length, changed, durability: plan.remote } as const;
     const answer = await ask(peer, QUERY_KIND.transaction, encodeQuestion(question, quorum.routes.partitionCount));
     const refusal = typeof answer === 'string' ? undefined : readable(() => failureIn(answer));
     mayPeerHave ||= refusal === undefined || !isNothingDone(beforeWriting(refusal));
@@ -99,7 +91,7 @@ async function commitAt(
   const areSafe = await areEnough(answers, needed);
   const own = partOf(undefined);
   const failure = await new Promise<Failure | undefined>((resolve) => {
-    grants.commit(self, id, ownFirst(own, parts), own.rows.length, resolve, plan.local);
+    grants.commit(grants.self, id, ownFirst(own, parts), own.rows.length, resolve, plan.local);
   });
   const isRefused = Promise.all(answers).then(() => !mayPeerHave && failure !== undefined && isNothingDone(failure));
   const finish = async (): Promise<Failure | undefined> => {
@@ -108,7 +100,7 @@ async function commitAt(
     if (areSafe && !plan.localRequired && (await areEnough(answers, needed + 1))) return undefined;
     if (failure !== undefined && isNothingDone(failure) && (await isRefused)) return failure;
     // Once any of it is written, all of it must be.
-    return new Promise((resolve) => writeAll(quorum, rows, 'part', resolve));
+    return client.write(rows, 'part');
   };
   const finished = finish();
   // A leader that has missed the commit keeps its locks until others have it.

@@ -8,18 +8,15 @@
 import { within } from '../background/deadline.js';
 import { ask } from '../background/peer-calls.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
-import type { LockDependencies } from '../executor/lock-set.js';
-import { LockSet } from '../executor/lock-set.js';
-import type { Granted, LockRequest } from '../executor/locked-key.js';
-import { LEADER_GONE, NOT_LEADER } from '../executor/locked-key.js';
+import { type LockDependencies, LockSet } from '../executor/lock-set.js';
+import { type Granted, LEADER_GONE, type LockRequest, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import type { Durability } from '../memory/waiters.js';
 import type { Peers } from '../peers.js';
 import type { Timer } from '../ports/timers.js';
 import { mergeLocally } from '../quorum/merge-locally.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
-import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
-import { writeAll } from '../quorum/write-all.js';
+import { type FinalRow, type WriteProgress, writeAll } from '../quorum/write-all.js';
 import type { NodeId } from '../ring/ring.js';
 import { lifeOf } from '../version/actor.js';
 import { readable } from '../wire/byte-fields.js';
@@ -59,9 +56,6 @@ interface KnownCommit extends Owned {
 }
 
 export class Grants {
-  readonly #around: LockDependencies;
-  readonly #peers: Pick<Peers, 'get' | 'values'>;
-  readonly #self: NodeId;
   /** Both by `nameOf`. */
   readonly #grants = new Map<string, Grant>();
   readonly #commits = new Map<string, KnownCommit>();
@@ -69,11 +63,11 @@ export class Grants {
   readonly #writing = new Set<Promise<unknown>>();
   #timer: Timer | undefined;
 
-  constructor(around: LockDependencies, peers: Pick<Peers, 'get' | 'values'>, self: NodeId) {
-    this.#around = around;
-    this.#peers = peers;
-    this.#self = self;
-  }
+  constructor(
+    private readonly around: LockDependencies,
+    private readonly peers: Pick<Peers, 'get' | 'values'>,
+    readonly self: NodeId,
+  ) {}
 
   get hasGrants(): boolean {
     return this.#grants.size > 0;
@@ -91,10 +85,10 @@ export class Grants {
   ): Promise<Granted | Failure | undefined> {
     const known = this.#grants.get(nameOf(owner, id));
     if (kind !== 'take' || known?.granted === undefined) {
-      const isFree = wanted.every(({ address }) => this.#around.table.isFree(address.name));
+      const isFree = wanted.every(({ address }) => this.around.table.isFree(address.name));
       if (kind === 'more' ? known?.isGranting !== false || !isFree : kind === 'add' && !isFree) return undefined;
     }
-    const grant = known ?? this.register(owner, id, new LockSet(this.#around));
+    const grant = known ?? this.register(owner, id, new LockSet(this.around));
     if (kind !== 'take' || grant.granted === undefined) grant.granted = grant.locks.lock(wanted);
     grant.isGranting = true;
     const granted = await grant.granted;
@@ -114,7 +108,7 @@ export class Grants {
 
   /** Renews a batch's locks, and resolves to whether it still holds them. */
   async renew(owner: NodeId, id: number): Promise<boolean> {
-    const { leads, world } = this.#around.quorum;
+    const { leads, world } = this.around.quorum;
     await leads.whenBack();
     const grant = this.#held(owner, id);
     if (grant === undefined) return false;
@@ -136,7 +130,7 @@ export class Grants {
     done: (failure: Failure | undefined) => void,
     durability?: Durability,
   ): void {
-    const { quorum } = this.#around;
+    const { quorum } = this.around;
     const name = nameOf(owner, id);
     quorum.leads.look();
     const grant = this.#held(owner, id);
@@ -198,7 +192,7 @@ export class Grants {
   whenCommitted(): Promise<unknown> | undefined {
     const all = [...this.#writing, ...Array.from(this.#commits.values(), (commit) => this.#complete(commit))];
     if (all.length === 0) return undefined;
-    return within(this.#around.quorum.world.timers, WRITTEN_MS_MAX, Promise.all(all));
+    return within(this.around.quorum.world.timers, WRITTEN_MS_MAX, Promise.all(all));
   }
 
   stop(): void {
@@ -211,17 +205,17 @@ export class Grants {
   }
 
   #owned(owner: NodeId, id: number): Owned {
-    return { owner, id, life: this.#lifeOf(owner), heardUs: this.#around.quorum.world.clock.monotonicUs() };
+    return { owner, id, life: this.#lifeOf(owner), heardUs: this.around.quorum.world.clock.monotonicUs() };
   }
 
   /** Writes all rows of a commit in place of its node, once. */
   #complete(commit: KnownCommit): Promise<unknown> {
-    commit.writing ??= new Promise((resolve) => writeAll(this.#around.quorum, commit.rows, 'part', resolve));
+    commit.writing ??= new Promise((resolve) => writeAll(this.around.quorum, commit.rows, 'part', resolve));
     return commit.writing;
   }
 
   #watch(): void {
-    const { leads, world } = this.#around.quorum;
+    const { leads, world } = this.around.quorum;
     if (!leads.isStopped) this.#timer ??= world.timers.every(GRANTS_CHECK_MS, () => this.#check());
   }
 
@@ -246,29 +240,29 @@ export class Grants {
   #isGone(batch: Owned): boolean {
     const { owner, life } = batch;
     const isReachable =
-      this.#peers.get(owner)?.reachable() === true || this.#around.quorum.leads.via(owner) !== undefined;
+      this.peers.get(owner)?.reachable() === true || this.around.quorum.leads.via(owner) !== undefined;
     // A node that has restarted knows nothing of its batches.
-    const isThere = owner === this.#self || (isReachable && this.#lifeOf(owner) === life);
+    const isThere = owner === this.self || (isReachable && this.#lifeOf(owner) === life);
     return !isThere || this.#ageMs(batch) > GRANT_MS_MAX;
   }
 
   #lifeOf(owner: NodeId): string | undefined {
-    const actor = this.#peers.get(owner)?.actor();
+    const actor = this.peers.get(owner)?.actor();
     return actor && lifeOf(actor);
   }
 
   #ageMs({ heardUs }: Owned): number {
-    return (this.#around.quorum.world.clock.monotonicUs() - heardUs) / 1000;
+    return (this.around.quorum.world.clock.monotonicUs() - heardUs) / 1000;
   }
 
   /** Finds out whether a batch whose node has gone has committed. */
   async #resolve(grant: Grant): Promise<void> {
     const { owner, id, locks } = grant;
-    const { quorum } = this.#around;
+    const { quorum } = this.around;
     const messages = lockMessages(quorum.routes.partitionCount);
     const question = encode(messages.question, { kind: 'ask', owner, id });
     const answers = await Promise.all(
-      [...this.#peers.values()].map((peer) => ask(peer, QUERY_KIND.transaction, question)),
+      [...this.peers.values()].map((peer) => ask(peer, QUERY_KIND.transaction, question)),
     );
     const rows = answers
       .map((answer) => (typeof answer === 'string' ? undefined : readable(() => decode(messages.knownRows, answer))))

@@ -10,8 +10,7 @@ import { isSameSummary, summaryAt } from '../collections/agreement.js';
 import { OPENED_AT_ONCE } from '../collections/limits.js';
 import type { LocalRows, RowSource } from '../collections/row-source.js';
 import type { LockDependencies } from '../executor/lock-set.js';
-import type { LockedKey, RowsAtLeader } from '../executor/locked-key.js';
-import { LEADER_GONE } from '../executor/locked-key.js';
+import { LEADER_GONE, type LockedKey, type RowsAtLeader } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { inPartsOfBytes } from '../in-parts.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
@@ -53,12 +52,11 @@ export class LeaderRows implements RowSource {
   }
 
   async read(whole: ElementRange): Promise<Element[] | Failure> {
-    const { node, lead } = this;
     const [owner, summary] = [this.#owner, await this.#summaryNow()];
     if (summary === undefined) return LEADER_GONE;
     const all: Element[] = [];
     for (let range = whole; ; ) {
-      const answer = await ask(node, lead, { kind: 'range', owner, summary, range }, RANGE_ROWS.read);
+      const answer = await this.#ask({ kind: 'range', owner, summary, range }, RANGE_ROWS.read);
       if ('code' in answer) return answer;
       all.push(...answer.rows);
       // Whoever changes one of them needs it again.
@@ -76,13 +74,12 @@ export class LeaderRows implements RowSource {
   }
 
   async load(rows: readonly Address[]): Promise<Failure | undefined> {
-    const { node, lead } = this;
     const [owner, summary] = [this.#owner, await this.#summaryNow()];
     if (summary === undefined) return LEADER_GONE;
     const unknown = rows.filter(({ name }) => !this.#known.has(name));
     for (let at = 0; at < unknown.length; ) {
       const names = fitting(unknown.slice(at, at + OPENED_AT_ONCE).map(elementName), ({ length }) => length);
-      const objects = await ask(node, lead, { kind: 'named', owner, summary, names }, NAMED_ROWS.read);
+      const objects = await this.#ask({ kind: 'named', owner, summary, names }, NAMED_ROWS.read);
       if ('code' in objects) return objects;
       for (const object of objects.slice(0, names.length)) this.#known.set(unknown[at++].name, object ?? null);
     }
@@ -98,7 +95,7 @@ export class LeaderRows implements RowSource {
   }
 
   seen(): Promise<VersionVector | Failure> {
-    return ask(this.node, this.lead, { kind: 'seen', owner: this.#owner }, ROWS_CLOCK.read);
+    return this.#ask({ kind: 'seen', owner: this.#owner }, ROWS_CLOCK.read);
   }
 
   async put(puts: readonly RowPut[], loose: Policy['loose']): Promise<Failure | undefined> {
@@ -107,10 +104,22 @@ export class LeaderRows implements RowSource {
       return { name: elementName(address), object: made };
     });
     for (const rows of inPartsOfBytes(all, bytesOf, ASKED_BYTES)) {
-      const answer = await ask(this.node, this.lead, { kind: 'put', owner: this.#owner, loose, rows }, () => rows);
+      const answer = await this.#ask({ kind: 'put', owner: this.#owner, loose, rows }, () => rows);
       if ('code' in answer) return answer;
     }
     return undefined;
+  }
+
+  async #ask<T>(question: RowsQuery, read: (answer: FieldReader) => T): Promise<T | Failure> {
+    const { leads, routes } = this.node;
+    const body = encode(rowsQuery(routes.partitionCount), question);
+    for (let tries = 0; tries < ASKED_TRIES_MAX; tries++) {
+      const answer = await askAnyway(leads, this.lead, QUERY_KIND.rows, body);
+      if (answer === 'timeout') continue;
+      if (typeof answer === 'string' || answer.equals(CHANGED)) break;
+      return readFields(answer, (fields) => failureIn(answer) ?? read(fields)) ?? LEADER_GONE;
+    }
+    return LEADER_GONE;
   }
 
   /** The grant of a one-row collection has no summary. It is needed when that collection grows. */
@@ -119,22 +128,6 @@ export class LeaderRows implements RowSource {
     this.#summary = summary === 'late' ? undefined : summary;
     return this.#summary;
   }
-}
-
-async function ask<T>(
-  { leads, routes }: QuorumDependencies,
-  lead: Peer,
-  question: RowsQuery,
-  read: (answer: FieldReader) => T,
-): Promise<T | Failure> {
-  const body = encode(rowsQuery(routes.partitionCount), question);
-  for (let tries = 0; tries < ASKED_TRIES_MAX; tries++) {
-    const answer = await askAnyway(leads, lead, QUERY_KIND.rows, body);
-    if (answer === 'timeout') continue;
-    if (typeof answer === 'string' || answer.equals(CHANGED)) break;
-    return readFields(answer, (fields) => failureIn(answer) ?? read(fields)) ?? LEADER_GONE;
-  }
-  return LEADER_GONE;
 }
 
 /** Answers `QUERY_KIND.rows`. */

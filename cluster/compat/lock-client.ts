@@ -18,8 +18,7 @@ import type { CallFault } from '../background/peer-calls.js';
 import type { RowSource } from '../collections/row-source.js';
 import { LOCK_WAIT_MS_MAX } from '../executor/limits.js';
 import { LOCK_TIMEOUT, type LockSet } from '../executor/lock-set.js';
-import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js';
-import { hasReason, LEADER_GONE } from '../executor/locked-key.js';
+import { type Granted, hasReason, LEADER_GONE, type LockedKey, type LockRequest } from '../executor/locked-key.js';
 import type { CommitPart, RemoteLeaders, RemoteLocks } from '../executor/remote-leaders.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
@@ -27,8 +26,7 @@ import { sleep } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { askAnyway } from '../quorum/eligibility/relay.js';
 import { beforeWriting, isNothingDone, ofPart } from '../quorum/outcome.js';
-import type { FinalRow, WriteScope } from '../quorum/write-all.js';
-import { writeAll } from '../quorum/write-all.js';
+import { type FinalRow, type WriteScope, writeAll } from '../quorum/write-all.js';
 import type { NodeId } from '../ring/ring.js';
 import { areElsewhere, fetchAnswers } from '../routing/long-answers.js';
 import { readable } from '../wire/byte-fields.js';
@@ -45,8 +43,7 @@ import {
   GRANTS_CHECK_MS,
   UNLOCK_AGAIN_MS,
 } from './limits.js';
-import type { TransactionQuestion } from './lock-messages.js';
-import { decodeTaken, encodeQuestion, failureIn } from './lock-messages.js';
+import { decodeTaken, encodeQuestion, failureIn, type TransactionQuestion } from './lock-messages.js';
 
 const MALFORMED: Failure = { code: 'Overloaded', reason: 'a node answered a transaction badly' };
 
@@ -69,6 +66,10 @@ export class LockClient implements RemoteLeaders {
   ask(peer: Peer, question: TransactionQuestion): Promise<Buffer | CallFault> {
     const { leads, routes } = this.quorum;
     return askAnyway(leads, peer, QUERY_KIND.transaction, encodeQuestion(question, routes.partitionCount));
+  }
+
+  write(rows: readonly FinalRow[], scope: WriteScope): Promise<Failure | undefined> {
+    return new Promise((resolve) => writeAll(this.quorum, rows, scope, resolve));
   }
 
   /** As `RemoteLocks.unlock`. `peer` undefined: this node. */
@@ -111,20 +112,17 @@ export class LockClient implements RemoteLeaders {
 }
 
 class BatchLocks implements RemoteLocks {
-  readonly #client: LockClient;
   /** The leaders that were asked for locks, and those that have granted some. */
   readonly #asked = new Set<Peer>();
   readonly #granting = new Set<Peer>();
 
   constructor(
-    client: LockClient,
+    private readonly client: LockClient,
     readonly id: number,
-  ) {
-    this.#client = client;
-  }
+  ) {}
 
   async lock(peer: Peer, wanted: readonly LockRequest[], mode: 'wait' | 'try'): Promise<Granted | Failure | undefined> {
-    const client = this.#client;
+    const client = this.client;
     const { hybridClock, leads, world } = client.quorum;
     const kind = mode === 'wait' ? 'take' : this.#asked.has(peer) ? 'more' : 'add';
     const question = { kind, id: this.id, asked: hybridClock.next(), wanted } as const;
@@ -137,7 +135,7 @@ class BatchLocks implements RemoteLocks {
     if (typeof answer === 'string' && isSent && kind !== 'more') void client.keepUnlocking(peer, this.id);
     if (answer === 'timeout') return LOCK_TIMEOUT;
     if (typeof answer === 'string' || answer.length === 0) return undefined;
-    const bytes = areElsewhere(answer) ? await fetchAnswers(answer, peer, world.timers) : answer;
+    const bytes = areElsewhere(answer) ? await fetchAnswers(answer, peer, client.quorum) : answer;
     if (bytes === undefined) return undefined;
     const granted = readable(() => failureIn(bytes) ?? decodeTaken(bytes, wanted)) ?? MALFORMED;
     if ('code' in granted) return hasReason(granted, LEADER_GONE) ? undefined : granted;
@@ -147,11 +145,11 @@ class BatchLocks implements RemoteLocks {
   }
 
   rowsAt(leader: Peer, key: LockedKey): RowSource {
-    return new LeaderRows(this.#client.quorum, leader, key);
+    return new LeaderRows(this.client.quorum, leader, key);
   }
 
   async areHeld(): Promise<boolean> {
-    const client = this.#client;
+    const client = this.client;
     const answers = Array.from(this.#granting, async (peer) => {
       const answer = await client.ask(peer, { kind: 'hold', id: this.id });
       return typeof answer !== 'string' && answer.length > 0;
@@ -160,7 +158,7 @@ class BatchLocks implements RemoteLocks {
   }
 
   unlock({ peer }: Target, mayLackRows: boolean): void {
-    this.#client.unlock(peer, this.id, mayLackRows);
+    this.client.unlock(peer, this.id, mayLackRows);
   }
 
   abort(leaders: readonly Target[]): void {
@@ -168,7 +166,7 @@ class BatchLocks implements RemoteLocks {
   }
 
   commit(parts: readonly CommitPart[]): Promise<Failure | undefined> {
-    const client = this.#client;
+    const client = this.client;
     if (parts.every(({ leader }) => leader.peer !== undefined)) client.unlock(undefined, this.id, false);
     const writing = parts.filter(({ rows }) => rows.length > 0);
     const bytes = writing.reduce((sum, { rows }) => rows.reduce((inner, { object }) => inner + object.length, sum), 0);
@@ -184,15 +182,15 @@ class BatchLocks implements RemoteLocks {
     isLong: boolean,
   ): Promise<Failure | undefined> {
     const commit = (part: CommitPart): Promise<Failure | undefined> =>
-      isLong ? this.#write(part.rows, 'part') : this.#commitAt(part, writing, parts.length === 1);
+      isLong ? this.client.write(part.rows, 'part') : this.#commitAt(part, writing, parts.length === 1);
     const failures = await Promise.all(writing.filter(({ leader }) => leader.peer !== undefined).map(commit));
     // This node comes last: if it fails on the way, another leader knows the commit.
     for (const part of writing) if (part.leader.peer === undefined) failures.push(await commit(part));
     const failure = failures.find(Boolean);
     if (failure?.code === 'StoreFailed' && isNothingDone(failure) && parts.length === 1 && !isLong) {
       // The only leader has no room, and keeps the locks until the other replicas have the rows.
-      const direct = commitDirectly(this.#client, this.id, parts);
-      return direct ?? this.#write(parts[0].rows, 'whole').finally(() => this.#unlockAll(parts));
+      const direct = commitDirectly(this.client, this.id, parts);
+      return direct ?? this.client.write(parts[0].rows, 'whole').finally(() => this.#unlockAll(parts));
     }
     if (isLong || parts.length > 1) this.#unlockAll(parts);
     // Another leader may have written its part.
@@ -205,7 +203,7 @@ class BatchLocks implements RemoteLocks {
     writing: readonly CommitPart[],
     isOnlyLeader: boolean,
   ): Promise<Failure | undefined> {
-    const client = this.#client;
+    const client = this.client;
     const { id } = this;
     const { leader, rows } = part;
     const changed = ownFirst(part, writing);
@@ -219,17 +217,13 @@ class BatchLocks implements RemoteLocks {
       const failure = readable(() => failureIn(answer));
       return failure && beforeWriting(failure);
     }
-    const failure = await this.#write(rows, 'part');
+    const failure = await this.client.write(rows, 'part');
     if (isOnlyLeader) this.unlock(leader, true);
     return failure;
   }
 
-  #write(rows: readonly FinalRow[], scope: WriteScope): Promise<Failure | undefined> {
-    return new Promise((resolve) => writeAll(this.#client.quorum, rows, scope, resolve));
-  }
-
   #unlockAll(parts: readonly CommitPart[]): void {
     for (const { leader, rows } of parts) this.unlock(leader, rows.length > 0);
-    this.#client.unlock(undefined, this.id, false);
+    this.client.unlock(undefined, this.id, false);
   }
 }

@@ -15,8 +15,7 @@ import { frameBytesMax } from '../wire/limits.js';
 import type { AnswerQuery } from '../wire/queries.js';
 import { QuietLog } from '../wire/quiet-log.js';
 import type { Grants } from './grants.js';
-import type { TransactionQuestion } from './lock-messages.js';
-import { decodeQuestion, encodeTaken, lockMessages } from './lock-messages.js';
+import { decodeQuestion, encodeTaken, lockMessages, type TransactionQuestion } from './lock-messages.js';
 
 const NOTHING = Buffer.alloc(0);
 const DONE = Buffer.of(0);
@@ -70,14 +69,8 @@ export function answerLocks({ quorum, strict, grants, longAnswers, valueBytesMax
       }
       case 'commit': {
         const { id, changed, own, durability } = question;
-        grants.commit(
-          from,
-          id,
-          changed,
-          own,
-          (failure) => answer(failure ? encode(FAILURE, onTheWire(failure)) : DONE),
-          durability,
-        );
+        const done = (failure?: Failure): void => answer(failure ? encode(FAILURE, onTheWire(failure)) : DONE);
+        grants.commit(from, id, changed, own, done, durability);
         break;
       }
       case 'let go':

@@ -17,7 +17,6 @@ export interface EvictionDependencies extends WriteDependencies {
 export class Fullness {
   /** What the evictions under way will free, about. */
   leavingBytes = 0;
-  readonly #node: EvictionDependencies;
   /** What is left of the keys that were evicted in each of the last seconds: it is soon forgotten. */
   readonly #leftBytes = new Array<number>(FORGOTTEN_AFTER_S).fill(0);
   /** The rows of deleted collections at the last look, and when their number was another (monotonic). */
@@ -26,13 +25,11 @@ export class Fullness {
   /** When writers last had room. */
   #roomUs = 0;
 
-  constructor(node: EvictionDependencies) {
-    this.#node = node;
-  }
+  constructor(private readonly node: EvictionDependencies) {}
 
   /** To be called many times a second. */
   look(): void {
-    const { elements, space } = this.#node.replica;
+    const { elements, space } = this.node.replica;
     const { rows } = elements.hiddenRows();
     if (rows !== this.#remainingRows) this.#sweptUs = this.#nowUs;
     this.#remainingRows = rows;
@@ -61,31 +58,31 @@ export class Fullness {
 
   /** How full the node will be soon, if nothing is written. */
   get share(): number {
-    const { replica } = this.#node;
+    const { replica } = this.node;
     const goneBytes = Math.max(this.forgivenBytes, this.#goingBytes());
     return (replica.space.bytes - goneBytes - this.leavingBytes) / replica.memoryBytesMax;
   }
 
   /** What dead keys take beyond their share. Rows of deleted collections count as the dead keys that they become, up to all of the memory. */
   get forgivenBytes(): number {
-    const { elements, memoryBytesMax } = this.#node.replica;
+    const { elements, memoryBytesMax } = this.node.replica;
     const { rows, bytes } = elements.hiddenRows();
     const dyingBytes = Math.min(rows * DEAD_BYTES, bytes, memoryBytesMax);
     return Math.max(0, this.#deadBytes() + dyingBytes - memoryBytesMax * DEAD_SHARE_MAX);
   }
 
   #goingBytes(): number {
-    if (this.isSwept && !this.isStuck) return this.#node.replica.elements.hiddenRows().bytes + this.#deadBytes();
+    if (this.isSwept && !this.isStuck) return this.node.replica.elements.hiddenRows().bytes + this.#deadBytes();
     const leftBytes = this.#leftBytes.reduce((sum, bytes) => sum + bytes, 0);
     return Math.min(leftBytes, this.#deadBytes());
   }
 
   #deadBytes(): number {
-    const { keyspaces, replica, routes } = this.#node;
+    const { keyspaces, replica, routes } = this.node;
     return replica.counts.dead(routes.own(keyspaces.ns[0] ?? 1)) * DEAD_BYTES;
   }
 
   get #nowUs(): number {
-    return this.#node.world.clock.monotonicUs();
+    return this.node.world.clock.monotonicUs();
   }
 }

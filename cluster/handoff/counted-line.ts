@@ -7,23 +7,21 @@ import { DROPPED_LOG_PERIOD_US } from './limits.js';
  * since the last one.
  */
 export class CountedLine {
-  readonly #world: { readonly clock: Clock; readonly log: Log };
-  readonly #message: string;
   #dropped = 0;
   #loggedUs = Number.NEGATIVE_INFINITY;
 
-  constructor(world: { readonly clock: Clock; readonly log: Log }, message: string) {
-    this.#world = world;
-    this.#message = message;
-  }
+  constructor(
+    private readonly world: { readonly clock: Clock; readonly log: Log },
+    private readonly message: string,
+  ) {}
 
   /** Counts `count` more. With 0 it only logs what was not logged yet, if it is time. */
   add(count: number, fields: LogFields): void {
     this.#dropped += count;
-    const nowUs = this.#world.clock.monotonicUs();
+    const nowUs = this.world.clock.monotonicUs();
     if (this.#dropped === 0 || nowUs - this.#loggedUs < DROPPED_LOG_PERIOD_US) return;
     this.#loggedUs = nowUs;
-    this.#world.log.warn({ dropped: this.#dropped, ...fields }, this.#message);
+    this.world.log.warn({ dropped: this.#dropped, ...fields }, this.message);
     this.#dropped = 0;
   }
 }

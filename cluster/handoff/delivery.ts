@@ -28,10 +28,6 @@ export interface DeliveryOwner {
 }
 
 export class Delivery {
-  readonly #node: HandoffNode;
-  readonly #index: HintIndex;
-  readonly #peer: Peer;
-  readonly #owner: DeliveryOwner;
   #running: Promise<void> | undefined;
   #backOffMs = 0;
   #notBeforeUs = 0;
@@ -39,12 +35,12 @@ export class Delivery {
   #isNews = true;
   #stopped = false;
 
-  constructor(node: HandoffNode, index: HintIndex, peer: Peer, owner: DeliveryOwner) {
-    this.#node = node;
-    this.#index = index;
-    this.#peer = peer;
-    this.#owner = owner;
-  }
+  constructor(
+    private readonly node: HandoffNode,
+    private readonly index: HintIndex,
+    private readonly peer: Peer,
+    private readonly owner: DeliveryOwner,
+  ) {}
 
   get delivering(): boolean {
     return this.#running !== undefined;
@@ -53,7 +49,7 @@ export class Delivery {
   /** Begins to deliver, if there are hints and nothing prevents it. */
   wake(): void {
     if (this.#stopped || this.#running !== undefined || !this.#hasWork()) return;
-    if (this.#node.world.clock.monotonicUs() < this.#notBeforeUs) return;
+    if (this.node.world.clock.monotonicUs() < this.#notBeforeUs) return;
     this.#running = this.#run().finally(() => {
       this.#running = undefined;
     });
@@ -74,28 +70,28 @@ export class Delivery {
   }
 
   #hasWork(): boolean {
-    return this.#peer.reachable() && this.#index.countOf(this.#peer.id) > 0;
+    return this.peer.reachable() && this.index.countOf(this.peer.id) > 0;
   }
 
   async #run(): Promise<void> {
-    const node = this.#peer.id;
-    const hints = this.#index.countOf(node);
+    const node = this.peer.id;
+    const hints = this.index.countOf(node);
     const isNews = this.#isNews;
     this.#isNews = false;
-    if (isNews) this.#node.world.log.info({ node, hints }, 'bringing a node what it has missed');
+    if (isNews) this.node.world.log.info({ node, hints }, 'bringing a node what it has missed');
     let isGood = true;
     while (isGood && !this.#stopped && this.#hasWork()) isGood = await this.#pass();
-    const left = this.#index.countOf(node);
+    const left = this.index.countOf(node);
     if (isGood) this.#backOffMs = 0;
     else this.#backOff();
-    if (isNews && left === 0) this.#node.world.log.info({ node }, 'the node has been brought all that it has missed');
+    if (isNews && left === 0) this.node.world.log.info({ node }, 'the node has been brought all that it has missed');
   }
 
   /** Tries each hint once. Returns whether the target took all of them. */
   async #pass(): Promise<boolean> {
     let failures = 0;
-    for (const slice of inParts(this.#index.of(this.#peer.id), SLICE_HINTS)) {
-      if (!(await this.#node.governor.admit('hints', slice.length))) {
+    for (const slice of inParts(this.index.of(this.peer.id), SLICE_HINTS)) {
+      if (!(await this.node.governor.admit('hints', slice.length))) {
         // The node stops. A further question would get the same answer at once, for ever.
         this.#stopped = true;
       }
@@ -103,7 +99,7 @@ export class Delivery {
       const failed = await this.#deliver(slice);
       failures += failed;
       // If the target refuses some objects, the others go on. If it refuses all, it is left alone for a while.
-      if (failed === slice.length || !this.#peer.reachable()) return false;
+      if (failed === slice.length || !this.peer.reachable()) return false;
     }
     return failures === 0;
   }
@@ -115,11 +111,11 @@ export class Delivery {
     let bytes = 0;
     for (const hint of slice) {
       const { version } = hint;
-      const object = await readHeld(this.#node.replica, hint.address);
+      const object = await readHeld(this.node.replica, hint.address);
       if (object === 'unreadable') {
         failed++;
       } else if (object === null) {
-        if (hint.version === version) this.#owner.gone(hint);
+        if (hint.version === version) this.owner.gone(hint);
       } else {
         if (bytes > 0 && bytes + object.length > SLICE_BYTES_MAX) {
           await Promise.all(sent);
@@ -134,20 +130,20 @@ export class Delivery {
   }
 
   async #send(hint: Hint, version: number, object: ObjectBytes): Promise<boolean> {
-    const { replica } = this.#node;
+    const { replica } = this.node;
     const fingerprint = versionFingerprint(object);
-    const durability = handoffDurability(this.#node, hint.address);
-    if (!(await putTo(this.#peer, hint.address, object, durability))) return false;
+    const durability = handoffDurability(this.node, hint.address);
+    if (!(await putTo(this.peer, hint.address, object, durability))) return false;
     const held = await readHeld(replica, hint.address);
     // Keys written meanwhile are delivered in the next pass.
     if (hint.version !== version || held === 'unreadable') return true;
-    if (held === null) this.#owner.gone(hint);
-    else if (versionFingerprint(held) === fingerprint) this.#owner.delivered(hint, fingerprint);
+    if (held === null) this.owner.gone(hint);
+    else if (versionFingerprint(held) === fingerprint) this.owner.delivered(hint, fingerprint);
     return true;
   }
 
   #backOff(): void {
     this.#backOffMs = Math.min(BACK_OFF_MAX_MS, Math.max(BACK_OFF_MIN_MS, this.#backOffMs * 2));
-    this.#notBeforeUs = this.#node.world.clock.monotonicUs() + this.#backOffMs * 1000;
+    this.#notBeforeUs = this.node.world.clock.monotonicUs() + this.#backOffMs * 1000;
   }
 }

@@ -19,16 +19,14 @@ const NOBODY: WriteWaiter = { stored: () => undefined };
  * it is not stored or not in memory, it is tried again for some seconds. After that the orphan sweep removes it.
  */
 export class Departures {
-  readonly #node: HandoffNode;
-  readonly #isHinted: (address: Address) => boolean;
   #waiting: Leaving[] = [];
   #timer: Timer | undefined;
   #stopped = false;
 
-  constructor(node: HandoffNode, isHinted: (address: Address) => boolean) {
-    this.#node = node;
-    this.#isHinted = isHinted;
-  }
+  constructor(
+    private readonly node: HandoffNode,
+    private readonly isHinted: (address: Address) => boolean,
+  ) {}
 
   /**
    * The owners of the key have the version with this fingerprint. Removes the copy if it is still that version, if
@@ -46,15 +44,15 @@ export class Departures {
 
   /** Returns whether this copy is done. */
   #tryNow(address: Address, fingerprint: number): boolean {
-    if (this.#stopped || ownsKey(this.#node, address) || this.#isHinted(address)) return true;
-    return this.#node.replica.drop(address, fingerprint, NOBODY);
+    if (this.#stopped || ownsKey(this.node, address) || this.isHinted(address)) return true;
+    return this.node.replica.drop(address, fingerprint, NOBODY);
   }
 
   #tryLater(leaving: Leaving): void {
     if (this.#stopped || leaving.attempts >= LEAVE_ATTEMPTS_MAX || this.#waiting.length >= LEAVING_MAX) return;
     leaving.attempts++;
     this.#waiting.push(leaving);
-    this.#timer ??= this.#node.world.timers.after(LEAVE_PERIOD_MS, () => {
+    this.#timer ??= this.node.world.timers.after(LEAVE_PERIOD_MS, () => {
       this.#timer = undefined;
       for (const waiting of this.#waiting.splice(0)) void this.#tryAgain(waiting);
     });
@@ -62,7 +60,7 @@ export class Departures {
 
   async #tryAgain(leaving: Leaving): Promise<void> {
     // A copy can only be removed from memory.
-    await readHeld(this.#node.replica, leaving.address);
+    await readHeld(this.node.replica, leaving.address);
     if (!this.#tryNow(leaving.address, leaving.fingerprint)) this.#tryLater(leaving);
   }
 }

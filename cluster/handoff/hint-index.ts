@@ -42,12 +42,9 @@ class HintsOfTarget {
 export class HintIndex {
   count = 0;
   bytes = 0;
-  readonly #bytesMax: number;
   readonly #targets = new Map<NodeId, HintsOfTarget>();
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
-  }
+  constructor(private readonly bytesMax: number) {}
 
   find(target: NodeId, address: Address): Hint | undefined {
     return this.#targets.get(target)?.byPlace.get(placeOf(address));
@@ -55,7 +52,7 @@ export class HintIndex {
 
   /** Adds a new hint. Returns false if there is no room. */
   add(hint: Hint): boolean {
-    if (this.bytes + hint.bytes > this.#bytesMax) return false;
+    if (this.bytes + hint.bytes > this.bytesMax) return false;
     let hints = this.#targets.get(hint.target);
     if (hints === undefined) {
       hints = new HintsOfTarget();

@@ -37,8 +37,6 @@ class Batch {
 }
 
 export class HintRows {
-  readonly #world: Pick<World, 'clock' | 'timers' | 'log'>;
-  readonly #store: Store;
   readonly #queue: Batch[] = [];
   /** The batch in which a hint's row waits to be written. */
   readonly #queuedIn = new Map<Hint, Batch>();
@@ -51,10 +49,10 @@ export class HintRows {
   /** The target of the row that was read last, so that hints of a node share the string of its id. */
   #target: NodeId | undefined;
 
-  constructor(world: Pick<World, 'clock' | 'timers' | 'log'>, store: Store) {
-    this.#world = world;
-    this.#store = store;
-  }
+  constructor(
+    private readonly world: Pick<World, 'clock' | 'timers' | 'log'>,
+    private readonly store: Store,
+  ) {}
 
   /**
    * Stores the row of `hint` as safely as asked. Returns STORED if it is done; otherwise `waiter` is called when it is.
@@ -85,7 +83,7 @@ export class HintRows {
 
   /** Passes all rows to `take`, some at a time. Rejects with `StoreError`. */
   async load(take: (hints: readonly Hint[]) => void): Promise<void> {
-    for await (const rows of pagesOf(this.#store, kindRange(STORAGE_KIND.hint), LOAD_ROWS)) {
+    for await (const rows of pagesOf(this.store, kindRange(STORAGE_KIND.hint), LOAD_ROWS)) {
       take(rows.flatMap(({ key, value }) => this.#read(key, value)));
     }
   }
@@ -104,7 +102,7 @@ export class HintRows {
   #read(key: Buffer, value: Buffer): Hint[] {
     const place = readHintKey(key);
     if (place === undefined || value.length !== SINCE_BYTES) {
-      this.#world.log.error({ key: key.toString('hex') }, 'a stored hint is damaged');
+      this.world.log.error({ key: key.toString('hex') }, 'a stored hint is damaged');
       return [];
     }
     if (this.#target !== place.target) this.#target = place.target;
@@ -131,7 +129,7 @@ export class HintRows {
   #schedule(): void {
     if (this.#scheduled || this.#flying !== undefined) return;
     this.#scheduled = true;
-    this.#world.timers.endOfTurn(this.#start);
+    this.world.timers.endOfTurn(this.#start);
   }
 
   readonly #start = (): void => {
@@ -145,7 +143,7 @@ export class HintRows {
       this.#queuedIn.delete(hint);
     }
     this.#flying = batch;
-    if (writes.length > 0) this.#store.write(writes, batch.sync, this.#finish);
+    if (writes.length > 0) this.store.write(writes, batch.sync, this.#finish);
     else this.#finish(undefined);
   };
 
@@ -165,7 +163,7 @@ export class HintRows {
     for (const [hint, change] of batch.changes) {
       if (change === 'put' && hint.durable < durable) hint.durable = durable;
     }
-    if (this.#retryMs > 0) this.#world.log.info({}, 'hints can be stored again');
+    if (this.#retryMs > 0) this.world.log.info({}, 'hints can be stored again');
     this.#retryMs = 0;
     this.#endRetry();
     for (const waiter of batch.waiters) waiter.stored(undefined);
@@ -179,14 +177,14 @@ export class HintRows {
       // A row that was put again meanwhile waits in a later batch.
       if (change === 'put' && !this.#queuedIn.has(hint)) this.#queuedIn.set(hint, batch);
     }
-    const nowUs = this.#world.clock.monotonicUs();
+    const nowUs = this.world.clock.monotonicUs();
     if (this.#loggedUs === undefined || nowUs - this.#loggedUs >= LOG_PERIOD_US) {
       this.#loggedUs = nowUs;
-      this.#world.log.error({ reason: error.message }, 'hints could not be stored');
+      this.world.log.error({ reason: error.message }, 'hints could not be stored');
     }
     this.#retryMs = Math.min(RETRY_MAX_MS, Math.max(RETRY_MIN_MS, this.#retryMs * 2));
     this.#retryTimer?.stop();
-    this.#retryTimer = this.#world.timers.after(this.#retryMs, () => {
+    this.#retryTimer = this.world.timers.after(this.#retryMs, () => {
       this.#retryTimer = undefined;
       this.#schedule();
     });

@@ -18,18 +18,15 @@ import type { Departures } from './departures.js';
 import { type HandoffNode, handoffDurability } from './handoff-node.js';
 
 export class OrphanHandOver {
-  readonly #node: HandoffNode;
-  readonly #departures: Departures;
-  readonly #graceMs: number;
   /** Names of addresses. */
   readonly #underWay = new Set<string>();
 
   /** `graceMs`: how long tombstones are remembered. */
-  constructor(node: HandoffNode, departures: Departures, graceMs: number) {
-    this.#node = node;
-    this.#departures = departures;
-    this.#graceMs = graceMs;
-  }
+  constructor(
+    private readonly node: HandoffNode,
+    private readonly departures: Departures,
+    private readonly graceMs: number,
+  ) {}
 
   /** Whether a copy of the key may be on its way to the primaries. */
   isUnderWay({ name }: Address): boolean {
@@ -46,12 +43,12 @@ export class OrphanHandOver {
   }
 
   async #isHeld({ address, record }: ScannedRow): Promise<boolean> {
-    const held = await readHeld(this.#node.replica, address);
+    const held = await readHeld(this.node.replica, address);
     return typeof held === 'object' && held !== null && versionFingerprint(held) === versionFingerprint(record);
   }
 
   async #bring({ address, record }: ScannedRow): Promise<void> {
-    const { routes, keyspaces, counters } = this.#node;
+    const { routes, keyspaces, counters } = this.node;
     const keyspace = keyspaces.ofRow(address);
     const { targets, n, written } = routes.placement(address.partition, keyspace.n);
     const primaries = reachablePeers(targets.slice(0, n));
@@ -64,19 +61,19 @@ export class OrphanHandOver {
       if (known === 'perhaps' || (known === 'no' && primaries.length < n)) return;
       if (known === 'no' || known === 'deleted') {
         counters.orphans_forgotten++;
-        this.#departures.leave(address, versionFingerprint(record));
+        this.departures.leave(address, versionFingerprint(record));
         return;
       }
     }
-    const durability = handoffDurability(this.#node, address);
+    const durability = handoffDurability(this.node, address);
     const stored = await Promise.all([...primaries, ...beside].map((peer) => putTo(peer, address, record, durability)));
     if (stored.filter((isStored) => isStored).length < needed) return;
     counters.orphans_handed_over++;
-    this.#departures.leave(address, versionFingerprint(record));
+    this.departures.leave(address, versionFingerprint(record));
   }
 
   #isOld(record: Buffer): boolean {
-    return this.#node.hybridClock.ageMs(highestCounter(record)) > this.#graceMs;
+    return this.node.hybridClock.ageMs(highestCounter(record)) > this.graceMs;
   }
 
   /**
@@ -90,7 +87,7 @@ export class OrphanHandOver {
   ): Promise<'yes' | 'no' | 'perhaps' | 'deleted'> {
     const fingerprint = versionFingerprint(record);
     const copies = await Promise.all(peers.map((peer) => getFrom(peer, address, fingerprint)));
-    const nowMs = this.#node.world.clock.nowMs();
+    const nowMs = this.node.world.clock.nowMs();
     if (
       copies.some((copy) => typeof copy === 'object' && newestLiveSibling(copy, nowMs) < 0 && supersedes(copy, record))
     ) {

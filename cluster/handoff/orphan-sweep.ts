@@ -15,8 +15,6 @@ import { SWEEP_BYTES_MAX, SWEEP_ORPHANS, SWEEP_PAUSE_A_ROW_MS, SWEEP_PAUSE_MS, S
 import { OrphanHandOver } from './orphan-hand-over.js';
 
 export class OrphanSweep extends BackgroundLoop {
-  readonly #node: HandoffNode;
-  readonly #hints: Hints;
   readonly #departures: Departures;
   readonly #isCleared: (partition: Partition, n: number) => boolean;
   readonly #handOver: OrphanHandOver;
@@ -27,15 +25,13 @@ export class OrphanSweep extends BackgroundLoop {
    * removed anyway.
    */
   constructor(
-    node: HandoffNode,
-    hints: Hints,
+    private readonly node: HandoffNode,
+    private readonly hints: Hints,
     graceMs: number,
     isCleared: (partition: Partition, n: number) => boolean = () => false,
   ) {
     super(node.world.timers);
     this.#isCleared = isCleared;
-    this.#node = node;
-    this.#hints = hints;
     this.#departures = new Departures(node, (address) => hints.isHinted(address));
     this.#handOver = new OrphanHandOver(node, this.#departures, graceMs);
   }
@@ -55,7 +51,7 @@ export class OrphanSweep extends BackgroundLoop {
     while (await this.pause.sleep(pauseMs)) {
       pauseMs = SWEEP_PAUSE_MS;
       // The hints must be loaded first. And a node that has just started should read other things.
-      if (!this.#hints.loaded || !this.#node.replica.warm) continue;
+      if (!this.hints.loaded || !this.node.replica.warm) continue;
       const { partition, passed } = this.#nextForeign();
       pauseMs = Math.min(SWEEP_REST_MS, SWEEP_PAUSE_MS * (passed + 1));
       if (partition === undefined) continue;
@@ -65,7 +61,7 @@ export class OrphanSweep extends BackgroundLoop {
         pauseMs += rows * SWEEP_PAUSE_A_ROW_MS;
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;
-        this.#node.world.log.error({ partition, reason: error.message }, 'a partition could not be swept for orphans');
+        this.node.world.log.error({ partition, reason: error.message }, 'a partition could not be swept for orphans');
       }
     }
   }
@@ -75,7 +71,7 @@ export class OrphanSweep extends BackgroundLoop {
    * were skipped.
    */
   #nextForeign(): { readonly partition: Partition | undefined; readonly passed: number } {
-    const { keyspaces, replica, routes } = this.#node;
+    const { keyspaces, replica, routes } = this.node;
     let passed = 0;
     for (let looked = 0; looked < routes.partitionCount; looked++) {
       const partition = this.#next as Partition;
@@ -89,13 +85,13 @@ export class OrphanSweep extends BackgroundLoop {
 
   /** Returns how many rows it has read. */
   async #sweep(partition: Partition): Promise<number> {
-    const { governor, keyspaces, replica } = this.#node;
+    const { governor, keyspaces, replica } = this.node;
     let looked = 0;
     await replica.scans.scanPartition(partition, async (rows) => {
       looked += rows.length;
       if (!(await governor.admit('hints', rows.length))) return false;
       const orphans = rows
-        .filter(({ address }) => !ownsKey(this.#node, address) && !this.#hints.isHinted(address))
+        .filter(({ address }) => !ownsKey(this.node, address) && !this.hints.isHinted(address))
         .filter(({ address }) => !this.#isCleared(partition, keyspaces.ofRow(address).n));
       for (const some of inPartsOfBytes(orphans, ({ record }) => record.length, SWEEP_BYTES_MAX, SWEEP_ORPHANS)) {
         if (!(await governor.admit('hints', some.length)) || this.pause.isStopped) return false;

@@ -25,15 +25,13 @@ const WORDS: Record<EventKind, string> = {
 export type Refused = 'gossip' | 'event' | 'holding' | 'history' | 'forget' | 'meet' | 'join';
 
 export class Audit {
-  readonly #log: Log;
-  readonly #clock: Clock;
   /** When each refusal was logged last, in monotonic µs. */
   readonly #refusals = new Map<string, number>();
 
-  constructor(log: Log, clock: Clock) {
-    this.#log = log;
-    this.#clock = clock;
-  }
+  constructor(
+    private readonly log: Log,
+    private readonly clock: Clock,
+  ) {}
 
   /** Logs an event that is new here. `from`: the address of the node that told it, or `THIS_NODE`. */
   happened({ by, dot, content }: MembershipEvent, member: Member | undefined, from: string): void {
@@ -46,22 +44,22 @@ export class Audit {
       replaced,
     };
     const words = content === undefined ? 'an event that only a newer version knows' : WORDS[content.kind];
-    this.#log.info({ ...fields, by, counter: dot.counter }, words);
+    this.log.info({ ...fields, by, counter: dot.counter }, words);
   }
 
   /** Logs another change that concerns this node, `who`. */
   note(what: string, who: NodeId, from: string, message: string): void {
-    this.#log.warn(audit(who, from, what), message);
+    this.log.warn(audit(who, from, what), message);
   }
 
   /** Logs a refusal. The same one for the same node is logged again only after a while. */
   refused(refused: Refused, who: NodeId | undefined, from: string, reason: string): void {
-    const nowUs = this.#clock.monotonicUs();
+    const nowUs = this.clock.monotonicUs();
     const name = `${refused} ${who} ${from} ${reason}`;
     const loggedUs = this.#refusals.get(name);
     if (loggedUs !== undefined && nowUs - loggedUs < REFUSAL_LOG_PERIOD_MS * 1000) return;
     if (this.#refusals.size >= REFUSALS_REMEMBERED_MAX) this.#refusals.clear();
     this.#refusals.set(name, nowUs);
-    this.#log.warn({ ...audit(who, from, `${refused} refused`), reason }, 'refused');
+    this.log.warn({ ...audit(who, from, `${refused} refused`), reason }, 'refused');
   }
 }

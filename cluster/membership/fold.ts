@@ -31,20 +31,17 @@ export interface Folded {
 
 /** Folds a history that grows, mostly at its end. It continues from states that it has kept. */
 export class Fold {
-  readonly #partitionCount: number;
   /** `kept[k]`: the state after `count` events, in ascending order. */
   readonly #kept: { readonly count: number; readonly folded: Folded }[] = [];
 
-  constructor(partitionCount: number) {
-    this.#partitionCount = partitionCount;
-  }
+  constructor(private readonly partitionCount: number) {}
 
   /** The state after all `events`. Those before the index `changedAt` are the same as in the previous call. */
   after(events: readonly MembershipEvent[], changedAt: number): Folded {
     while ((this.#kept.at(-1)?.count ?? 0) > changedAt) this.#kept.pop();
     const start = this.#kept.at(-1);
     let at = start?.count ?? 0;
-    const step = new Step(this.#partitionCount, start?.folded);
+    const step = new Step(this.partitionCount, start?.folded);
     if (at === 0) at = step.found(events);
     for (; at < events.length; at++) {
       const content = events[at]?.content;

@@ -36,9 +36,6 @@ const COPY =
   'another process runs as this node, on a copy of its folder, and the others talk to that one: this one stops, and keeps its folder';
 
 export class GossipMembership implements ElasticMembership {
-  readonly #own: OwnMembership;
-  readonly #plan: MembershipPlan;
-  readonly #contact: Contact;
   readonly #rounds: GossipRounds;
   readonly #partners: Partners;
   /** Where the configuration says that other nodes may be. */
@@ -50,10 +47,11 @@ export class GossipMembership implements ElasticMembership {
   #roundCount = 0;
   #lastUs: number | undefined;
 
-  constructor(own: OwnMembership, plan: MembershipPlan, contact: Contact) {
-    this.#own = own;
-    this.#plan = plan;
-    this.#contact = contact;
+  constructor(
+    private readonly own: OwnMembership,
+    private readonly plan: MembershipPlan,
+    private readonly contact: Contact,
+  ) {
     this.#rounds = new GossipRounds(own.world, () => this.#round());
     this.#partners = new Partners(own.world.random);
     const listed = plan.founders.map(({ host, peerPort }) => ({ host, port: peerPort }));
@@ -64,39 +62,39 @@ export class GossipMembership implements ElasticMembership {
   }
 
   get self(): Member {
-    return this.#own.self;
+    return this.own.self;
   }
 
   members(): readonly Member[] {
-    return this.#own.knowledge.members();
+    return this.own.knowledge.members();
   }
 
   nodes(): readonly Member[] {
-    return this.#own.knowledge.nodes();
+    return this.own.knowledge.nodes();
   }
 
   ring(): Ring {
-    return this.#own.knowledge.ring();
+    return this.own.knowledge.ring();
   }
 
   holds(id: NodeId, partition: Partition, n: number): boolean {
-    return this.#own.knowledge.holds(id, partition, n);
+    return this.own.knowledge.holds(id, partition, n);
   }
 
   onChange(callback: () => void): void {
-    this.#own.onChange(callback);
+    this.own.onChange(callback);
   }
 
   state(): MemberState {
-    return this.#own.state();
+    return this.own.state();
   }
 
   unchangedSinceUs(): number {
-    return this.#own.changedUs;
+    return this.own.changedUs;
   }
 
   declare(changes: readonly HoldingChange[]): Promise<void> {
-    return this.#own.declare(changes);
+    return this.own.declare(changes);
   }
 
   /** Gossip over these links: from its start on this node talks to others, and enters the cluster if it has to. */
@@ -108,7 +106,7 @@ export class GossipMembership implements ElasticMembership {
       },
       stop: async () => {
         await this.#rounds.stop();
-        await this.#own.settled();
+        await this.own.settled();
       },
     };
   }
@@ -120,15 +118,15 @@ export class GossipMembership implements ElasticMembership {
 
   /** Answers `QUERY_KIND.gossip`. */
   readonly answer: AnswerQuery = (from, body, answer, address = from) => {
-    answerGossip(this.#own, { id: from, address }, Buffer.from(body)).then(answer, (error: unknown) => {
-      this.#own.failed(error, 'gossip could not be answered');
+    answerGossip(this.own, { id: from, address }, Buffer.from(body)).then(answer, (error: unknown) => {
+      this.own.failed(error, 'gossip could not be answered');
       answer(Buffer.alloc(0));
     });
   };
 
   /** Equal where two nodes know the same of the members, and of who holds what. */
   digest(): Buffer {
-    const { history, holdings } = this.#own.knowledge;
+    const { history, holdings } = this.own.knowledge;
     return Buffer.concat([history.digest, holdings.digest]);
   }
 
@@ -141,15 +139,15 @@ export class GossipMembership implements ElasticMembership {
     if (this.state() === 'leaving' || this.state() === 'gone') return undefined;
     if (this.state() !== 'member') return 'this node is no member';
     if (this.members().length === 1) return 'the last member can not leave';
-    await this.#own.say({ kind: 'leave', node: this.self.id });
+    await this.own.say({ kind: 'leave', node: this.self.id });
     return undefined;
   }
 
   async forget(id: NodeId): Promise<string | undefined> {
-    const state = this.#own.knowledge.stateOf(id);
+    const state = this.own.knowledge.stateOf(id);
     const fault = this.#forgetFault(id, state);
-    if (fault !== undefined) this.#own.audit.refused('forget', id, THIS_NODE, fault);
-    else if (state !== 'gone' && state !== 'forgotten') await this.#own.say({ kind: 'forget', node: id });
+    if (fault !== undefined) this.own.audit.refused('forget', id, THIS_NODE, fault);
+    else if (state !== 'gone' && state !== 'forgotten') await this.own.say({ kind: 'forget', node: id });
     return fault;
   }
 
@@ -160,7 +158,7 @@ export class GossipMembership implements ElasticMembership {
   async meet(address: MemberAddress): Promise<string | undefined> {
     const fault = this.#meetFault(address) ?? (await this.#meet(address));
     if (fault !== undefined) {
-      this.#own.audit.refused('meet', undefined, `${address.host}:${address.peerPort}`, fault);
+      this.own.audit.refused('meet', undefined, `${address.host}:${address.peerPort}`, fault);
     }
     return fault;
   }
@@ -171,27 +169,27 @@ export class GossipMembership implements ElasticMembership {
       .filter(({ id }) => this.#links.isReachable(id))
       .slice(0, FAREWELLS);
     if (told.length === 0) return false;
-    if (this.state() === 'leaving') this.#own.end();
+    if (this.state() === 'leaving') this.own.end();
     const faults = await Promise.all(told.map(({ id }) => this.#talkTo(id)));
     const members = new Set(this.members().map(({ id }) => id));
     const isHeard = told.every(({ id }, at) => faults[at] === undefined && members.has(id));
     if (!isHeard || this.state() !== 'gone') return false;
-    await this.#own.keepEnd();
+    await this.own.keepEnd();
     return true;
   }
 
   /** The history of the members, oldest first. */
   events(): readonly MembershipEvent[] {
-    return this.#own.knowledge.history.events;
+    return this.own.knowledge.history.events;
   }
 
   figures(): GossipFigures {
-    const { history, holdings } = this.#own.knowledge;
+    const { history, holdings } = this.own.knowledge;
     return {
       events: history.events.length,
       historyDigest: history.digest.toString('hex'),
       holdingsDigest: holdings.digest.toString('hex'),
-      lastGossipMsAgo: this.#lastUs && Math.round((this.#own.world.clock.monotonicUs() - this.#lastUs) / 1000),
+      lastGossipMsAgo: this.#lastUs && Math.round((this.own.world.clock.monotonicUs() - this.#lastUs) / 1000),
     };
   }
 
@@ -204,7 +202,7 @@ export class GossipMembership implements ElasticMembership {
       const isDown = ({ id }: Member) => id !== this.self.id && !this.#links.isReachable(id);
       await this.#explore(partner === undefined || this.nodes().some(isDown));
     } catch (error) {
-      this.#own.failed(error, 'a round of gossip has failed');
+      this.own.failed(error, 'a round of gossip has failed');
     }
   }
 
@@ -215,31 +213,31 @@ export class GossipMembership implements ElasticMembership {
     if (state !== 'joining') return;
     const isHeard = this.nodes().some(({ id }) => id !== this.self.id && this.#links.isReachable(id));
     const fault = this.#replaceFault();
-    if (fault !== undefined) this.#own.audit.refused('join', this.self.id, THIS_NODE, fault);
-    else if (isHeard) await this.#own.enter(this.#entrance());
+    if (fault !== undefined) this.own.audit.refused('join', this.self.id, THIS_NODE, fault);
+    else if (isHeard) await this.own.enter(this.#entrance());
   }
 
   /** Another process may have said last where this node is: one of an earlier copy of its folder, or one that runs now. */
   async #sayChanges(): Promise<void> {
     const known = this.self;
-    const isMoved = this.#roundCount > 0 && !isSamePlace(known, this.#plan.self);
-    const other = isMoved ? await processAt(this.#contact, this.#own.world.random, known) : undefined;
-    if (other === undefined || this.#links.isOwn(other)) return this.#own.sayChanges();
-    this.#own.audit.note('copy', known.id, `${known.host}:${known.peerPort}`, COPY);
+    const isMoved = this.#roundCount > 0 && !isSamePlace(known, this.plan.self);
+    const other = isMoved ? await processAt(this.contact, this.own.world.random, known) : undefined;
+    if (other === undefined || this.#links.isOwn(other)) return this.own.sayChanges();
+    this.own.audit.note('copy', known.id, `${known.host}:${known.peerPort}`, COPY);
     this.#copyFound();
   }
 
   #entrance(): EventContent {
-    const { self, replace } = this.#plan;
+    const { self, replace } = this.plan;
     const replaced = replace === self.id ? undefined : replace;
     if (replaced === undefined) return { kind: 'join', node: self.id, member: self };
     return { kind: 'replace', node: self.id, member: self, replaced };
   }
 
   #replaceFault(): string | undefined {
-    const { replace, self } = this.#plan;
+    const { replace, self } = this.plan;
     if (replace === undefined || replace === self.id) return undefined;
-    if (this.#own.knowledge.find(replace) === undefined) return `the cluster knows no node ${replace} to replace`;
+    if (this.own.knowledge.find(replace) === undefined) return `the cluster knows no node ${replace} to replace`;
     return this.#links.isReachable(replace) ? `the node to replace is up: ${replace}` : undefined;
   }
 
@@ -275,19 +273,18 @@ export class GossipMembership implements ElasticMembership {
     const everyRounds = misses ? LONELY_SEED_ROUNDS : SEED_ROUNDS;
     if (!isFirst && this.#roundCount % everyRounds !== 0) return;
     const open = this.#hints.filter((hint) => this.#isOpen(hint));
-    const one = open[this.#own.world.random.below(Math.max(1, open.length))];
+    const one = open[this.own.world.random.below(Math.max(1, open.length))];
     const chosen = isFirst || misses || one === undefined ? open : [one];
     await Promise.all(
       chosen.map(async (hint) => {
         const reason = await this.#visit(hint);
-        if (reason !== undefined)
-          this.#own.world.log.debug({ hint: `${hint.host}:${hint.port}`, reason }, 'nobody new');
+        if (reason !== undefined) this.own.world.log.debug({ hint: `${hint.host}:${hint.port}`, reason }, 'nobody new');
       }),
     );
   }
 
   #isOpen({ host, port }: PeerAddress): boolean {
-    const { knowledge } = this.#own;
+    const { knowledge } = this.own;
     const answered = this.#answered.get(`${host}:${port}`);
     if (answered !== undefined && knowledge.find(answered.id) === answered) return false;
     const there = knowledge.at({ host, peerPort: port });
@@ -295,26 +292,26 @@ export class GossipMembership implements ElasticMembership {
   }
 
   async #visit(address: PeerAddress): Promise<string | undefined> {
-    const node = await this.#contact(address, this.self.id);
+    const node = await this.contact(address, this.self.id);
     if (typeof node === 'string') return node;
     const name = `${address.host}:${address.port}`;
     try {
       return await this.#exchange({ id: node.id, address: name }, (body) => node.ask(body));
     } finally {
       node.close();
-      const known = this.#own.knowledge.find(node.id);
+      const known = this.own.knowledge.find(node.id);
       if (known !== undefined) this.#answered.set(name, known);
     }
   }
 
   #talkTo(id: NodeId): Promise<string | undefined> {
-    const member = this.#own.knowledge.find(id);
+    const member = this.own.knowledge.find(id);
     const address = member === undefined ? id : `${member.host}:${member.peerPort}`;
     return this.#exchange({ id, address }, (body) => this.#links.ask(id, body));
   }
 
   #exchange(other: Speaker, ask: AskGossip): Promise<string | undefined> {
-    this.#lastUs = this.#own.world.clock.monotonicUs();
-    return exchange(this.#own, other, ask);
+    this.#lastUs = this.own.world.clock.monotonicUs();
+    return exchange(this.own, other, ask);
   }
 }

@@ -103,21 +103,18 @@ function readAnswer(bytes: Buffer | CallFault): GossipMessage | string {
 
 /** Chooses whom to talk to: a random reachable node, mostly of the own zone. */
 export class Partners {
-  readonly #random: World['random'];
   /** The nodes for which the following fields were computed, including this one. */
   #nodes: readonly Member[] = [];
   #self: Member | undefined;
   #near: readonly Member[] = [];
   #far: readonly Member[] = [];
 
-  constructor(random: World['random']) {
-    this.#random = random;
-  }
+  constructor(private readonly random: World['random']) {}
 
   /** Chooses one of `nodes`. Undefined if no other one is `reachable`. */
   choose(self: Member, nodes: readonly Member[], reachable: (id: NodeId) => boolean): NodeId | undefined {
     if (nodes !== this.#nodes || self !== this.#self) this.#divide(self, nodes);
-    const staysNear = this.#far.length === 0 || this.#random.below(100) < OWN_ZONE_PERCENT;
+    const staysNear = this.#far.length === 0 || this.random.below(100) < OWN_ZONE_PERCENT;
     const [first, second] = staysNear ? [this.#near, this.#far] : [this.#far, this.#near];
     return this.#oneOf(first, reachable) ?? this.#oneOf(second, reachable);
   }
@@ -133,17 +130,15 @@ export class Partners {
   #oneOf(members: readonly Member[], reachable: (id: NodeId) => boolean): NodeId | undefined {
     if (members.length === 0) return undefined;
     // The first choice can nearly always be reached.
-    const drawn = members[this.#random.below(members.length)];
+    const drawn = members[this.random.below(members.length)];
     if (drawn !== undefined && reachable(drawn.id)) return drawn.id;
     const among = members.filter(({ id }) => reachable(id));
-    return among.length === 0 ? undefined : among[this.#random.below(among.length)]?.id;
+    return among.length === 0 ? undefined : among[this.random.below(among.length)]?.id;
   }
 }
 
 /** When to gossip: once in a period, and soon after news. */
 export class GossipRounds {
-  readonly #world: Pick<World, 'timers' | 'random' | 'clock'>;
-  readonly #round: () => Promise<void>;
   #timer: Timer | undefined;
   #hasNews = false;
   #isStopped = false;
@@ -151,15 +146,15 @@ export class GossipRounds {
   #beatUs = 0;
   #talking: Promise<void> = Promise.resolve();
 
-  constructor(world: Pick<World, 'timers' | 'random' | 'clock'>, round: () => Promise<void>) {
-    this.#world = world;
-    this.#round = round;
-  }
+  constructor(
+    private readonly world: Pick<World, 'timers' | 'random' | 'clock'>,
+    private readonly round: () => Promise<void>,
+  ) {}
 
   start(): void {
-    this.#beatUs = this.#world.clock.monotonicUs();
+    this.#beatUs = this.world.clock.monotonicUs();
     const beats = GOSSIP_PERIOD_MS / NEWS_DELAY_MS;
-    this.#wait(this.#hasNews ? NEWS_DELAY_MS : (1 + this.#world.random.below(beats)) * NEWS_DELAY_MS);
+    this.#wait(this.#hasNews ? NEWS_DELAY_MS : (1 + this.world.random.below(beats)) * NEWS_DELAY_MS);
   }
 
   /** There is news, so the next round comes soon. */
@@ -168,7 +163,7 @@ export class GossipRounds {
     this.#hasNews = true;
     if (this.#timer === undefined) return;
     this.#timer.stop();
-    const sinceMs = (this.#world.clock.monotonicUs() - this.#beatUs) / 1000;
+    const sinceMs = (this.world.clock.monotonicUs() - this.#beatUs) / 1000;
     this.#wait(NEWS_DELAY_MS - (sinceMs % NEWS_DELAY_MS));
   }
 
@@ -179,7 +174,7 @@ export class GossipRounds {
   }
 
   #wait(delayMs: number): void {
-    this.#timer = this.#world.timers.after(delayMs, () => {
+    this.#timer = this.world.timers.after(delayMs, () => {
       this.#timer = undefined;
       this.#talking = this.#talk();
     });
@@ -187,8 +182,8 @@ export class GossipRounds {
 
   async #talk(): Promise<void> {
     this.#hasNews = false;
-    this.#beatUs = this.#world.clock.monotonicUs();
-    await this.#round();
+    this.#beatUs = this.world.clock.monotonicUs();
+    await this.round();
     if (!this.#isStopped) this.#wait(this.#hasNews ? NEWS_DELAY_MS : GOSSIP_PERIOD_MS);
   }
 }

@@ -52,13 +52,10 @@ export interface MembershipWrite {
 }
 
 export class MembershipRows {
-  readonly #store: Store;
-  readonly #partitionCount: number;
-
-  constructor(store: Store, partitionCount: number) {
-    this.#store = store;
-    this.#partitionCount = partitionCount;
-  }
+  constructor(
+    private readonly store: Store,
+    private readonly partitionCount: number,
+  ) {}
 
   /**
    * Reads all rows. A damaged row counts as missing. Rejects with `StoreError`, also if a later version has written
@@ -71,7 +68,7 @@ export class MembershipRows {
     let node: NodeId | undefined;
     let isEntering = false;
     const { from, to } = kindRange(STORAGE_KIND.membership);
-    for await (const row of rowsOf(this.#store, from, to)) {
+    for await (const row of rowsOf(this.store, from, to)) {
       const name = storedKey(row.key);
       if (row.value.length === 0) log.warn({ row: printable(name) }, 'a row of the membership is damaged');
       else if (name === 'format') checkFormat(row.value);
@@ -81,7 +78,7 @@ export class MembershipRows {
       else {
         const fault = name.startsWith(EVENT_PREFIX)
           ? keep(events, readEvent(row.value))
-          : keep(holdings, readHolding(row.value, this.#partitionCount));
+          : keep(holdings, readHolding(row.value, this.partitionCount));
         if (fault !== undefined)
           log.warn({ row: printable(name), reason: fault }, 'a row of the membership is damaged');
       }
@@ -101,16 +98,16 @@ export class MembershipRows {
     for (const event of removed ?? []) writes.push({ key: eventKey(event), value: undefined });
     for (const event of events ?? []) writes.push({ key: eventKey(event), value: event.bytes });
     for (const holding of holdings ?? []) {
-      writes.push({ key: holdingKey(holding), value: encodeHolding(holding, this.#partitionCount) });
+      writes.push({ key: holdingKey(holding), value: encodeHolding(holding, this.partitionCount) });
     }
-    return writeRows(this.#store, writes, sync);
+    return writeRows(this.store, writes, sync);
   }
 
   /** Whether the store has any key of a client, or a trace of one. Rejects with `StoreError`. */
   async holdsKeys(): Promise<boolean> {
     for (const kind of [STORAGE_KIND.data, STORAGE_KIND.journal, STORAGE_KIND.hint, STORAGE_KIND.aside]) {
       const { from, to } = kindRange(kind);
-      for await (const _row of rowsOf(this.#store, from, to)) return true;
+      for await (const _row of rowsOf(this.store, from, to)) return true;
     }
     return false;
   }

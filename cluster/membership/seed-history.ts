@@ -79,18 +79,15 @@ function nobodyToReplace({ replace }: MembershipPlan): string {
 
 /** One who knows nothing, or no more than its configuration, and takes what there is. */
 class Newcomer implements GossipParty {
-  readonly #world: World;
-  readonly #plan: MembershipPlan;
-  readonly #start: Knowledge;
   known: Learned | undefined;
   /** The last seed that answered did not know the node that is to be replaced. */
   lacksReplaced = false;
 
-  constructor(world: World, plan: MembershipPlan, start: Knowledge) {
-    this.#world = world;
-    this.#plan = plan;
-    this.#start = start;
-  }
+  constructor(
+    private readonly world: World,
+    private readonly plan: MembershipPlan,
+    private readonly start: Knowledge,
+  ) {}
 
   /** Asks a seed, where one was reached. Resolves with the reason why nothing came of it, else undefined. */
   async ask(seed: string, node: Awaited<ReturnType<Contact>>): Promise<string | undefined> {
@@ -99,20 +96,20 @@ class Newcomer implements GossipParty {
     node.close();
     if (this.known === undefined) return fault ?? 'it knows of no cluster';
     const events = this.known.knowledge.history.events.length;
-    this.#world.log.info({ ...audit(node.id, seed, 'history'), events }, 'the history of the cluster has come');
+    this.world.log.info({ ...audit(node.id, seed, 'history'), events }, 'the history of the cluster has come');
     return undefined;
   }
 
   async side() {
-    return { id: this.#plan.self.id, isFresh: true, knowledge: this.#start };
+    return { id: this.plan.self.id, isFresh: true, knowledge: this.start };
   }
 
   /** Of the cluster that the configuration means: that counts, unless another node has its address now. */
   learn(parcel: Parcel): void {
-    const { history } = this.#start;
+    const { history } = this.start;
     const news = readEvents(parcel.events).filter(({ dot }) => history.get(dot) === undefined);
-    const { self } = this.#plan;
-    if (news.length === 0 && this.#start.at(self)?.id === self.id) return;
+    const { self } = this.plan;
+    if (news.length === 0 && this.start.at(self)?.id === self.id) return;
     const learned = this.#learned([...history.events, ...news], parcel);
     if (learned.id !== self.id) this.known = learned;
   }
@@ -124,10 +121,10 @@ class Newcomer implements GossipParty {
   async adopt(parcel: Parcel, founders: Buffer): Promise<string | undefined> {
     const events = readEvents(parcel.events);
     if (!foundersIdOf(events).equals(founders)) return 'the history came without those who founded the cluster';
-    if (isListedAnew(events, foundersOf(this.#start.history.events))) return 'the configuration names other founders';
+    if (isListedAnew(events, foundersOf(this.start.history.events))) return 'the configuration names other founders';
     const learned = this.#learned(events, parcel);
     const { knowledge, id } = learned;
-    const { replace } = this.#plan;
+    const { replace } = this.plan;
     // Who is a member already has come back with an empty disk: it replaces nobody.
     const isIn = ['member', 'leaving'].includes(knowledge.stateOf(id));
     this.lacksReplaced = !isIn && replace !== undefined && replace !== id && knowledge.find(replace) === undefined;
@@ -138,18 +135,18 @@ class Newcomer implements GossipParty {
   }
 
   #learned(events: readonly MembershipEvent[], { holdings }: Parcel): Learned {
-    const { partitionCount, self } = this.#plan;
+    const { partitionCount, self } = this.plan;
     const knowledge = new Knowledge(partitionCount, events);
     for (const bytes of holdings) {
       const holding = readHolding(bytes, partitionCount);
       if (typeof holding !== 'string') knowledge.holdings.merge(holding);
     }
-    return { knowledge, id: idAmong(knowledge, self, this.#world.random) };
+    return { knowledge, id: idAmong(knowledge, self, this.world.random) };
   }
 
   refused(from: Speaker, reason: string): void {
-    const own = this.#plan.self.id;
-    this.#world.log.warn({ ...audit(own, from.address, 'join refused'), by: from.id, reason }, 'refused');
+    const own = this.plan.self.id;
+    this.world.log.warn({ ...audit(own, from.address, 'join refused'), by: from.id, reason }, 'refused');
   }
 }
 

@@ -6,9 +6,6 @@ import { MessageBatch } from './message.js';
 import type { ChannelKind } from './topics.js';
 
 export class Outbox implements QueryHandler {
-  readonly #peer: Pick<Peer, 'query'>;
-  readonly #timers: Pick<Timers, 'endOfTurn'>;
-  readonly #answered: () => void;
   readonly #batch = new MessageBatch();
   #isScheduled = false;
   /** The lengths of frames that are not answered yet. Answers come in the order of the frames. */
@@ -20,11 +17,11 @@ export class Outbox implements QueryHandler {
   };
 
   /** `answered` is called when there may be room again. */
-  constructor(peer: Pick<Peer, 'query'>, timers: Pick<Timers, 'endOfTurn'>, answered: () => void) {
-    this.#peer = peer;
-    this.#timers = timers;
-    this.#answered = answered;
-  }
+  constructor(
+    private readonly peer: Pick<Peer, 'query'>,
+    private readonly timers: Pick<Timers, 'endOfTurn'>,
+    private readonly answered: () => void,
+  ) {}
 
   /** Whether the node does not keep up. */
   get isFull(): boolean {
@@ -36,13 +33,13 @@ export class Outbox implements QueryHandler {
     if (this.#batch.length >= BATCH_BYTES_MAX) this.#send();
     else if (!this.#isScheduled) {
       this.#isScheduled = true;
-      this.#timers.endOfTurn(this.#atEndOfTurn);
+      this.timers.endOfTurn(this.#atEndOfTurn);
     }
   }
 
   forwardReplied(): void {
     this.#unansweredBytes -= this.#unanswered.shift() ?? 0;
-    this.#answered();
+    this.answered();
   }
 
   /** The messages are lost, or nobody knows. They are not sent again: nobody is to get one twice. */
@@ -55,6 +52,6 @@ export class Outbox implements QueryHandler {
     const question = this.#batch.take();
     this.#unanswered.push(question.length);
     this.#unansweredBytes += question.length;
-    this.#peer.query(this, question);
+    this.peer.query(this, question);
   }
 }

@@ -13,20 +13,17 @@ interface Round {
 }
 
 export class Telling {
-  readonly #timers: Timers;
-  readonly #process: number;
-  readonly #topics: () => Iterable<TopicCount>;
   /** Who is told of changes, and the telling of all that began it. */
   readonly #told = new Map<Peer, symbol>();
   #next: Round | undefined;
   #isStopped = false;
 
   /** `process`: another number in each life of this node. `topics` gives all that has subscribers now. */
-  constructor(timers: Timers, process: number, topics: () => Iterable<TopicCount>) {
-    this.#timers = timers;
-    this.#process = process;
-    this.#topics = topics;
-  }
+  constructor(
+    private readonly timers: Timers,
+    private readonly process: number,
+    private readonly topics: () => Iterable<TopicCount>,
+  ) {}
 
   /**
    * Tells the other nodes of changes, together with all others of this turn. `done` is called when each node that can be reached
@@ -41,7 +38,7 @@ export class Telling {
     if (round === undefined) {
       round = { changes: new Map(), done: [] };
       this.#next = round;
-      this.#timers.endOfTurn(() => void this.#tellChanges());
+      this.timers.endOfTurn(() => void this.#tellChanges());
     }
     for (const topic of topics) round.changes.set(`${topic.kind} ${topic.name}`, topic);
     round.done.push(done);
@@ -59,7 +56,7 @@ export class Telling {
     };
     let part: Part = 'first';
     // Changes can come between two pieces. Each piece has the numbers of its time, so the last word is right.
-    for (const topics of inPieces(this.#topics())) {
+    for (const topics of inPieces(this.topics())) {
       if (!(await tell(part, topics))) return;
       part = 'further';
     }
@@ -92,13 +89,13 @@ export class Telling {
   }
 
   #tell(peer: Peer, part: Part, topics: readonly TopicCount[]): Promise<Buffer | CallFault> {
-    return ask(peer, QUERY_KIND.messages, encodeTold({ process: this.#process, part, topics }));
+    return ask(peer, QUERY_KIND.messages, encodeTold({ process: this.process, part, topics }));
   }
 
   /** Something was not told although the link stands, or may not have been. */
   #tellAgain(peer: Peer): void {
     this.#told.delete(peer);
-    this.#timers.after(TELL_AGAIN_MS, () => {
+    this.timers.after(TELL_AGAIN_MS, () => {
       if (!this.#isStopped && peer.reachable() && !this.#told.has(peer)) void this.tellAll(peer);
     });
   }

@@ -24,13 +24,10 @@ export type Compile = (pattern: string) => (channel: string) => boolean;
 
 /** Which topics the clients of one node have subscribed to. */
 export class TopicCounts {
-  readonly #compile: Compile;
   readonly #counts = { channel: new Map<string, number>(), shard: new Map<string, number>() };
   readonly #patterns = new Map<string, { readonly matches: (channel: string) => boolean; count: number }>();
 
-  constructor(compile: Compile) {
-    this.#compile = compile;
-  }
+  constructor(private readonly compile: Compile) {}
 
   set({ kind, name, count }: TopicCount): void {
     if (kind !== 'pattern') {
@@ -40,7 +37,7 @@ export class TopicCounts {
     }
     const known = this.#patterns.get(name);
     if (count === 0) this.#patterns.delete(name);
-    else if (known === undefined) this.#patterns.set(name, { matches: this.#compile(name), count });
+    else if (known === undefined) this.#patterns.set(name, { matches: this.compile(name), count });
     else known.count = count;
   }
 

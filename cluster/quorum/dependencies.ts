@@ -1,4 +1,4 @@
-/** What quorum reads and writes use of their node. The layers above implement `HintKeeper` and the two views of leader eligibility. */
+/** What quorum reads and writes use of their node. The layers above implement `HintKeeper` and `KnowsLeads`. */
 
 import type { Counters } from '../counters.js';
 import type { Keyspaces } from '../keyspaces/keyspaces.js';
@@ -11,7 +11,7 @@ import type { NodeId } from '../ring/ring.js';
 import type { Identity } from '../storage/identity.js';
 import type { ActorId } from '../version/actor.js';
 import type { HybridClock } from '../version/hybrid-clock.js';
-import type { CaughtUpNodes, KnowsLeads, LeaderFencing } from './eligibility/knows-leads.js';
+import type { KnowsLeads } from './eligibility/knows-leads.js';
 import type { HedgeQueue } from './hedge.js';
 import type { WritesInFlight } from './writes-in-flight.js';
 
@@ -56,7 +56,7 @@ export interface ReadDependencies extends PlacementDependencies {
   readonly counters: Counters;
   readonly hints: HintKeeper;
   readonly hedges: HedgeQueue;
-  readonly leads: CaughtUpNodes;
+  readonly leads: KnowsLeads;
   readonly getLatency: LatencyRecorder;
   /** A fallback's objects that are older than this are not passed to primaries (see `mayBeReaped`). At most the tombstone grace period. */
   readonly strayCopyMaxMs: number;
@@ -66,11 +66,9 @@ export interface WriteDependencies extends PlacementDependencies, VersioningDepe
   readonly world: World;
   readonly hints: HintKeeper;
   readonly writes: WritesInFlight;
-  readonly leads: LeaderFencing;
+  readonly leads: KnowsLeads;
   readonly putLatency: LatencyRecorder;
 }
 
 /** For the layers that both read and write, as the leader of keys. */
-export interface QuorumDependencies extends ReadDependencies, WriteDependencies {
-  readonly leads: KnowsLeads;
-}
+export type QuorumDependencies = ReadDependencies & WriteDependencies;

@@ -1,12 +1,16 @@
 import { type Placement, roleAt } from '../placement/placement.js';
 import { countReachable, type Target } from '../placement/target.js';
 import type { NodeId } from '../ring/ring.js';
+import type { ObjectBytes } from '../version/codec.js';
+import { highestCounter } from '../version/encoded.js';
 import type { Peer } from '../wire/peer.js';
+import type { ReadDependencies } from './dependencies.js';
 
 /** Assigns fallbacks to the primaries that they replace in one put (Dynamo §4.6). Each fallback is used once. */
 export class Fallbacks {
   readonly #targets: readonly Target[];
-  readonly #meantFor = new Map<NodeId, NodeId>();
+  /** By fallback: the primary that it replaces. */
+  readonly meantFor = new Map<NodeId, NodeId>();
   #next: number;
 
   constructor({ targets, written }: Placement) {
@@ -19,20 +23,10 @@ export class Fallbacks {
     while (this.#next < this.#targets.length) {
       const peer = this.#targets[this.#next++]?.peer;
       if (peer === undefined || !peer.reachable()) continue;
-      this.#meantFor.set(peer.id, primary);
+      this.meantFor.set(peer.id, primary);
       return peer;
     }
     return undefined;
-  }
-
-  /** The primary that a node received the object for: itself, if it is a primary. */
-  meantFor(id: NodeId): NodeId {
-    return this.#meantFor.get(id) ?? id;
-  }
-
-  /** Whether this fallback replaces a primary. */
-  has(id: NodeId): boolean {
-    return this.#meantFor.has(id);
   }
 }
 
@@ -52,4 +46,12 @@ export function localReplicaCounts(placement: Placement): boolean {
   const { isPrimary, isOwn, n, ownPlace, targets } = placement;
   if (isPrimary || (isOwn && roleAt(placement, ownPlace) === 'retiring')) return true;
   return countReachable(targets, 0, n) < n;
+}
+
+/**
+ * Whether the primaries may have deleted the key, and reaped its tombstone, since a fallback got this object. Passing it on would
+ * resurrect the key. If they lack it for another reason, the orphan sweep finds out.
+ */
+export function mayBeReaped(node: ReadDependencies, copy: ObjectBytes): boolean {
+  return node.hybridClock.ageMs(highestCounter(copy)) > node.strayCopyMaxMs;
 }

@@ -28,20 +28,19 @@ interface PendingGet<T> extends HeldVersion {
 
 /** Collects the gets of one request. */
 export class GetsTogether<T> {
-  readonly #node: ReadDependencies;
-  readonly #done: ReadDone<T>;
   readonly #checks: VersionCheck<T>[] = [];
   readonly #nowUs: number;
 
-  constructor(node: ReadDependencies, done: ReadDone<T>) {
-    this.#node = node;
-    this.#done = done;
+  constructor(
+    private readonly node: ReadDependencies,
+    private readonly done: ReadDone<T>,
+  ) {
     this.#nowUs = node.world.clock.monotonicUs();
   }
 
   /** Adds a get. `done` gets `state`, after `start`. Returns false if it needs an operation of its own. */
   takes(address: Address, keyspace: KeyspaceRow, placement: Placement, state: T): boolean {
-    const { leads, replica } = this.#node;
+    const { leads, replica } = this.node;
     if (!placement.isPrimary || !leads.areAllWhole || Math.min(keyspace.r, placement.n) !== 2) return false;
     if (!replica.serves(address.partition)) return false;
     const object = replica.peek(address);
@@ -66,7 +65,7 @@ export class GetsTogether<T> {
     }
     const peer = targets[anyPrimary(placement, this.#nowUs)]?.peer;
     if (peer === undefined) return undefined;
-    const check = new VersionCheck(this.#node, peer, this.#done, this.#nowUs);
+    const check = new VersionCheck(this.node, peer, this.done, this.#nowUs);
     this.#checks.push(check);
     return check;
   }
@@ -74,32 +73,25 @@ export class GetsTogether<T> {
 
 class VersionCheck<T> implements QueryHandler, Hedgeable {
   readonly gets: PendingGet<T>[] = [];
-  readonly #node: ReadDependencies;
-  readonly #done: ReadDone<T>;
-  readonly #startedUs: number;
   #ended = false;
 
   constructor(
-    node: ReadDependencies,
+    private readonly node: ReadDependencies,
     readonly peer: Peer,
-    done: ReadDone<T>,
-    startedUs: number,
-  ) {
-    this.#node = node;
-    this.#done = done;
-    this.#startedUs = startedUs;
-  }
+    private readonly done: ReadDone<T>,
+    private readonly startedUs: number,
+  ) {}
 
   ask(): void {
     this.peer.query(this, encodeSameQuestion(this.gets));
-    if (!this.#ended) this.#node.hedges.add(this, this.peer, this.#startedUs);
+    if (!this.#ended) this.node.hedges.add(this, this.peer, this.startedUs);
   }
 
   forwardReplied(_peer: Peer, body: Buffer): void {
     if (this.#ended) return;
     this.#ended = true;
-    const { counters, getLatency, replica, world } = this.#node;
-    const us = world.clock.monotonicUs() - this.#startedUs;
+    const { counters, getLatency, replica, world } = this.node;
+    const us = world.clock.monotonicUs() - this.startedUs;
     for (let i = 0; i < this.gets.length; i++) {
       const get = this.gets[i];
       if (!isSame(body, i)) {
@@ -111,7 +103,7 @@ class VersionCheck<T> implements QueryHandler, Hedgeable {
       counters.coordinated_gets++;
       counters.sawVersions(object === undefined ? 0 : siblingCount(object));
       getLatency.record(us);
-      this.#done(get.state, undefined, object);
+      this.done(get.state, undefined, object);
     }
   }
 
@@ -126,6 +118,6 @@ class VersionCheck<T> implements QueryHandler, Hedgeable {
   }
 
   #readAlone({ address, state, keyspace }: PendingGet<T>): void {
-    new GetOperation(this.#node, address, state, this.#done, keyspace).start();
+    new GetOperation(this.node, address, state, this.done, keyspace).start();
   }
 }

@@ -5,8 +5,6 @@
  */
 
 import type { Failure } from '../failure.js';
-import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
-import type { Placement } from '../placement/placement.js';
 import { BUFFER, type Durability, LOG, type LoadWaiter } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
@@ -21,11 +19,10 @@ import {
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { GetHandler, Peer } from '../wire/peer.js';
 import type { ReadDependencies } from './dependencies.js';
-import { localReplicaCounts, primaryCoveredLocally } from './fallbacks.js';
+import { localReplicaCounts, mayBeReaped, primaryCoveredLocally } from './fallbacks.js';
 import type { Hedgeable } from './hedge.js';
 import { refusesTime } from './impossible-time.js';
 import { nextPrimary, primaryToTry } from './replica-choice.js';
-import { mayBeReaped } from './stray-object.js';
 import { QUORUM_FAILED, QUORUM_MET, Tally } from './tally.js';
 
 /** The result of a get. `object` is undefined if no replica holds the key. Bytes may follow it. */
@@ -47,13 +44,7 @@ export function readAlone(node: ReadDependencies, address: Address): ObjectBytes
 }
 
 export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
-  readonly #node: ReadDependencies;
-  readonly #address: Address;
-  readonly #keyspace: KeyspaceRow;
-  readonly #state: T;
-  readonly #done: ReadDone<T>;
   readonly #startedUs: number;
-  readonly #placement: Placement;
   readonly #r: number;
   readonly #tally: Tally;
   #best: ObjectBytes | null = null;
@@ -73,62 +64,56 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
   #finished = false;
 
   constructor(
-    node: ReadDependencies,
-    address: Address,
-    state: T,
-    done: ReadDone<T>,
-    keyspace = node.keyspaces.ofRow(address),
-    placement = node.routes.placement(address.partition, keyspace.n),
+    private readonly node: ReadDependencies,
+    private readonly address: Address,
+    private readonly state: T,
+    private readonly done: ReadDone<T>,
+    private readonly keyspace = node.keyspaces.ofRow(address),
+    private readonly placement = node.routes.placement(address.partition, keyspace.n),
   ) {
-    this.#node = node;
-    this.#address = address;
-    this.#keyspace = keyspace;
-    this.#placement = placement;
     this.#r = Math.min(keyspace.r, placement.n);
     this.#tally = new Tally(keyspace.sloppy);
     this.#nextFallback = placement.n;
-    this.#state = state;
-    this.#done = done;
     this.#startedUs = node.world.clock.monotonicUs();
   }
 
   start(): void {
-    this.#node.counters.coordinated_gets++;
-    const { replica } = this.#node;
-    const object = replica.peek(this.#address);
+    this.node.counters.coordinated_gets++;
+    const { replica } = this.node;
+    const object = replica.peek(this.address);
     // The get does not wait to load a local replica that would not count.
-    if (object === undefined && replica.serves(this.#address.partition)) replica.load(this.#address, this);
+    if (object === undefined && replica.serves(this.address.partition)) replica.load(this.address, this);
     else this.#readOthers(object ?? null, this.#startedUs);
   }
 
   loaded(failure: Failure | undefined, object: ObjectBytes | undefined): void {
-    const { replica, world } = this.#node;
+    const { replica, world } = this.node;
     if (failure?.code === 'Overloaded') {
       this.#finish(failure);
       return;
     }
     this.#localFailure = failure;
-    const local = replica.peek(this.#address) ?? object ?? null;
+    const local = replica.peek(this.address) ?? object ?? null;
     this.#readOthers(local, world.clock.monotonicUs());
   }
 
   late(peer: Peer): void {
-    if (this.#finished || this.#hasEnded(peer)) return;
+    if (this.#finished || (this.#endedMask & bitOf(this.#placeOf(peer))) !== 0) return;
     // Fallbacks only replace primaries: N nodes in all.
-    if (this.#tally.attainable >= this.#placement.n) return;
-    if (this.#asksOneMore()) this.#node.counters.hedged_reads++;
+    if (this.#tally.attainable >= this.placement.n) return;
+    if (this.#askNext(this.node.world.clock.monotonicUs())) this.node.counters.hedged_reads++;
     this.#advance();
   }
 
   getReplied(peer: Peer, same: boolean, object: Buffer | undefined): void {
-    if (object !== undefined && refusesTime(this.#node, highestCounter(object), peer.id)) {
+    if (object !== undefined && refusesTime(this.node, highestCounter(object), peer.id)) {
       this.failed(peer);
       return;
     }
     const place = this.#placeOf(peer);
     this.#endedMask |= bitOf(place);
     this.#tally.count();
-    if (place >= this.#placement.n) this.#takeFallback(object);
+    if (place >= this.placement.n) this.#takeFallback(object);
     else if (same) this.#sameMask |= 1 << place;
     else this.#takeDifferent(place, object);
     this.#advance();
@@ -139,19 +124,19 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     this.#tally.discard();
     // A request can fail within the loop that sends them, which then continues by itself.
     if (this.#asking) return;
-    if (!this.#finished) this.#askUntilEnough(this.#node.world.clock.monotonicUs());
+    if (!this.#finished) this.#askUntilEnough(this.node.world.clock.monotonicUs());
     this.#advance();
   }
 
   #readOthers(local: ObjectBytes | null, nowUs: number): void {
-    if (this.#isLocalReadable() && localReplicaCounts(this.#placement)) {
+    if (this.#isLocalReadable() && localReplicaCounts(this.placement)) {
       this.#tally.expect(1);
       this.#tally.count();
     }
     this.#best = local;
     this.#held = local;
     if (this.#tally.successes < this.#r) {
-      this.#fingerprint = local === null ? 0 : this.#node.replica.fingerprint(this.#address, local);
+      this.#fingerprint = local === null ? 0 : this.node.replica.fingerprint(this.address, local);
       this.#askUntilEnough(nowUs);
       this.#tryAgain(nowUs);
     }
@@ -160,14 +145,14 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
 
   /** A replica that has lost its data lacks writes that it has acknowledged, and serves no reads until it has received them. */
   #isLocalReadable(): boolean {
-    return this.#localFailure === undefined && this.#node.replica.serves(this.#address.partition);
+    return this.#localFailure === undefined && this.node.replica.serves(this.address.partition);
   }
 
   /** How many responses are needed if no primary that has responded is caught up. Otherwise 0. */
   #readersNeeded(): number {
-    const { leads } = this.#node;
-    const { r, sloppy, w, n: nodes } = this.#keyspace;
-    const { isPrimary, n, ownPlace, targets } = this.#placement;
+    const { leads } = this.node;
+    const { r, sloppy, w, n: nodes } = this.keyspace;
+    const { isPrimary, n, ownPlace, targets } = this.placement;
     // Without fallbacks, any R replicas include one of the W. With R + W <= N, stale reads are allowed.
     if (!sloppy || r + w <= nodes || (isPrimary && leads.areAllWhole)) return 0;
     const primaries = targets.filter((_target, place) => {
@@ -178,54 +163,40 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     return leads.readersOf(primaries, Math.min(w, n));
   }
 
-  #asksOneMore(): boolean {
-    this.#asking = true;
-    const asks = this.#askNext(this.#node.world.clock.monotonicUs());
-    this.#asking = false;
-    return asks;
-  }
-
   #askUntilEnough(nowUs: number): void {
-    this.#asking = true;
     let asked = true;
     while (asked && this.#tally.attainable < this.#r) asked = this.#askNext(nowUs);
-    this.#asking = false;
   }
 
   /** Reads one more reachable replica, the one expected to respond first. Returns whether there was one. */
   #askNext(nowUs: number): boolean {
-    let place = nextPrimary(this.#placement, this.#askedMask, nowUs);
+    let place = nextPrimary(this.placement, this.#askedMask, nowUs);
     if (place < 0) place = this.#nextFallbackToAsk();
-    const peer = this.#placement.targets[place]?.peer;
+    const peer = this.placement.targets[place]?.peer;
     if (peer === undefined) return false;
     this.#ask(place, peer);
-    this.#node.hedges.add(this, peer, nowUs);
+    this.node.hedges.add(this, peer, nowUs);
     return true;
   }
 
   #ask(place: number, peer: Peer): void {
     this.#askedMask |= bitOf(place);
     this.#tally.expect(1);
-    peer.get(this, this.#address, this.#fingerprint);
+    this.#asking = true;
+    peer.get(this, this.address, this.#fingerprint);
+    this.#asking = false;
   }
 
   /** Occasionally a get also probes a replica that is usually skipped as slow, without waiting for it. */
   #tryAgain(nowUs: number): void {
-    const place = primaryToTry(this.#placement, this.#askedMask, nowUs);
-    const peer = this.#placement.targets[place]?.peer;
-    if (peer === undefined) return;
-    this.#asking = true;
-    this.#ask(place, peer);
-    this.#asking = false;
-  }
-
-  #hasEnded(peer: Peer): boolean {
-    return (this.#endedMask & bitOf(this.#placeOf(peer))) !== 0;
+    const place = primaryToTry(this.placement, this.#askedMask, nowUs);
+    const peer = this.placement.targets[place]?.peer;
+    if (peer !== undefined) this.#ask(place, peer);
   }
 
   #nextFallbackToAsk(): number {
-    if (!this.#keyspace.sloppy) return -1;
-    const { targets } = this.#placement;
+    if (!this.keyspace.sloppy) return -1;
+    const { targets } = this.placement;
     while (this.#nextFallback < targets.length) {
       const place = this.#nextFallback++;
       if (targets[place]?.peer?.reachable() === true) return place;
@@ -234,7 +205,7 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
   }
 
   #placeOf(peer: Peer): number {
-    const { targets } = this.#placement;
+    const { targets } = this.placement;
     let place = 0;
     while (targets[place]?.peer !== peer) place++;
     return place;
@@ -249,7 +220,7 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
 
   /** What a fallback holds is given to the primaries. The fallback itself is not repaired. */
   #takeFallback(object: Buffer | undefined): void {
-    if (object === undefined || mayBeReaped(this.#node, object)) return;
+    if (object === undefined || mayBeReaped(this.node, object)) return;
     this.#best = this.#best === null ? Buffer.from(object) : joinBytes(this.#best, Buffer.from(object));
     this.#different ??= [];
   }
@@ -268,14 +239,14 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     if (verdict !== QUORUM_MET) return;
     const needed = this.#readersNeeded();
     if (tally.verdict(needed) === QUORUM_MET) this.#finish(undefined);
-    else if (tally.outstanding === 0 && !this.#asksOneMore()) {
+    else if (tally.outstanding === 0 && !this.#askNext(this.node.world.clock.monotonicUs())) {
       this.#finish({ code: 'ReadQuorumNotMet', answered: tally.successes, needed });
     }
   }
 
   #finish(failure: Failure | undefined): void {
     this.#finished = true;
-    const { counters, getLatency, world } = this.#node;
+    const { counters, getLatency, world } = this.node;
     if (failure?.code === 'ReadQuorumNotMet') counters.read_quorum_failures++;
     if (failure === undefined) {
       this.#best = this.#unflushed(this.#best);
@@ -284,24 +255,24 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
       this.#holdBest();
     }
     getLatency.record(world.clock.monotonicUs() - this.#startedUs);
-    this.#done(this.#state, failure, failure === undefined ? (this.#best ?? undefined) : undefined);
+    this.done(this.state, failure, failure === undefined ? (this.#best ?? undefined) : undefined);
   }
 
   /** Merges the result into the local replica, if that lacks any of it. */
   #holdBest(): void {
-    const { counters, replica } = this.#node;
+    const { counters, replica } = this.node;
     const best = this.#best;
     if (best === null || best === this.#held) return;
     this.#held = best;
     counters.read_repairs++;
     const object = best.subarray(0, objectLength(best));
-    const { isPrimary, targets, n } = this.#placement;
+    const { isPrimary, targets, n } = this.placement;
     if (!isPrimary) {
       // The replica keeps the object beyond this tick.
       const primary = primaryCoveredLocally(targets, n);
-      if (primary !== undefined) this.#node.hints.note(primary, this.#address);
+      if (primary !== undefined) this.node.hints.note(primary, this.address);
     }
-    replica.merge(this.#address, object, this.#repairDurability(), IGNORE_RESULT);
+    replica.merge(this.address, object, this.#repairDurability(), IGNORE_RESULT);
   }
 
   /** Sends the join to every replica that returned something else (Dynamo §5). */
@@ -311,14 +282,14 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     this.#holdBest();
     const best = this.#best;
     if (best === null) return;
-    const { counters } = this.#node;
+    const { counters } = this.node;
     const durability = this.#repairDurability();
     const length = objectLength(best);
-    const { n, targets } = this.#placement;
+    const { n, targets } = this.placement;
     for (let place = 0; place < n; place++) {
       if (!this.#lacks(place, best, different[place])) continue;
       counters.read_repairs++;
-      targets[place]?.peer?.put(IGNORE_RESULT, this.#address, durability, best, length);
+      targets[place]?.peer?.put(IGNORE_RESULT, this.address, durability, best, length);
     }
   }
 
@@ -334,11 +305,11 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
    * of it yet, and must neither be returned nor used for repair.
    */
   #unflushed(object: ObjectBytes | null): ObjectBytes | null {
-    return object === null ? null : (this.#node.replica.survivorsOf(this.#address.db, object) ?? null);
+    return object === null ? null : (this.node.replica.survivorsOf(this.address.db, object) ?? null);
   }
 
   #repairDurability(): Durability {
-    return this.#keyspace.durability === 'buffer' ? BUFFER : LOG;
+    return this.keyspace.durability === 'buffer' ? BUFFER : LOG;
   }
 }
 

@@ -35,9 +35,6 @@ interface Slot {
 }
 
 export class HedgeQueue {
-  readonly #timers: Timers;
-  readonly #clock: Clock;
-  readonly #peers: () => Iterable<Peer>;
   readonly #longestUs: number;
   readonly #slots: readonly Slot[] = Array.from({ length: SLOTS }, () => ({ operations: [], peers: [] }));
   #waiting = 0;
@@ -51,10 +48,12 @@ export class HedgeQueue {
   #timer: Timer | undefined;
 
   /** `peers`: all that may be read. `requestTimeoutMs`: a replica is late after a quarter of it at the latest. */
-  constructor(timers: Timers, clock: Clock, peers: () => Iterable<Peer>, requestTimeoutMs: number) {
-    this.#timers = timers;
-    this.#clock = clock;
-    this.#peers = peers;
+  constructor(
+    private readonly timers: Timers,
+    private readonly clock: Clock,
+    private readonly peers: () => Iterable<Peer>,
+    requestTimeoutMs: number,
+  ) {
     this.#longestUs = (requestTimeoutMs * 1000) / 4;
   }
 
@@ -92,12 +91,12 @@ export class HedgeQueue {
     this.#tick = 0;
     this.#originUs = nowUs;
     this.#lastTickUs = nowUs;
-    this.#timer = this.#timers.every(TICK_MS, () => this.#advance());
+    this.#timer = this.timers.every(TICK_MS, () => this.#advance());
     this.#limit(nowUs);
   }
 
   #advance(): void {
-    const nowUs = this.#clock.monotonicUs();
+    const nowUs = this.clock.monotonicUs();
     const late = nowUs - this.#lastTickUs > TICK_US * STALL_TICKS;
     this.#lastTickUs = nowUs;
     // After a stall, responses that have arrived meanwhile are read before any peer counts as late.
@@ -128,7 +127,7 @@ export class HedgeQueue {
     if (nowUs - this.#limitedUs < LIMIT_PERIOD_US) return;
     this.#limitedUs = nowUs;
     let fastestUs = Number.POSITIVE_INFINITY;
-    for (const peer of this.#peers()) if (peer.reachable()) fastestUs = Math.min(fastestUs, peer.p99Us());
+    for (const peer of this.peers()) if (peer.reachable()) fastestUs = Math.min(fastestUs, peer.p99Us());
     this.#limitUs = Math.min(Math.max(LATE_MIN_US, TIMES_FASTEST * fastestUs), this.#longestUs);
   }
 }

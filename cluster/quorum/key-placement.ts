@@ -2,8 +2,7 @@
 
 import type { Failure } from '../failure.js';
 import type { Placement } from '../placement/placement.js';
-import type { Target } from '../placement/target.js';
-import { countReachable, firstReachable } from '../placement/target.js';
+import { countReachable, firstReachable, type Target } from '../placement/target.js';
 import type { Address } from '../ring/address.js';
 import type { PlacementDependencies, QuorumDependencies } from './dependencies.js';
 

@@ -1,7 +1,6 @@
 import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
-import type { Durability } from '../memory/waiters.js';
-import { STORED } from '../memory/waiters.js';
+import { type Durability, STORED } from '../memory/waiters.js';
 import type { Placement } from '../placement/placement.js';
 import type { Address } from '../ring/address.js';
 import { highestCounter, type Written } from '../version/encoded.js';

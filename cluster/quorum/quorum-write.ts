@@ -29,16 +29,10 @@ import type { WriteAge } from './writes-in-flight.js';
 import { FLUSHED, NOT_IN_MEMORY, WrittenObjects } from './written-objects.js';
 
 export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
-  readonly #node: WriteDependencies;
-  readonly #rows: readonly RowPut[];
-  readonly #keyspace: KeyspaceRow;
-  readonly #policy: Policy;
-  readonly #done: ReplicateDone;
   readonly #plan: DurabilityPlan;
   readonly #objects: WrittenObjects;
   readonly #tally: Tally;
   readonly #startedUs: number;
-  #placement: Placement;
   /** Whether the objects were sent to the other replicas. */
   #sent = false;
   /** Whether this write counts towards the in-flight limit. */
@@ -61,19 +55,13 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
 
   /** Several rows must be a group (see `replicate.ts`). */
   constructor(
-    node: WriteDependencies,
-    rows: readonly RowPut[],
-    keyspace: KeyspaceRow,
-    placement: Placement,
-    policy: Policy,
-    done: ReplicateDone,
+    private readonly node: WriteDependencies,
+    private readonly rows: readonly RowPut[],
+    private readonly keyspace: KeyspaceRow,
+    private placement: Placement,
+    private readonly policy: Policy,
+    private readonly done: ReplicateDone,
   ) {
-    this.#node = node;
-    this.#rows = rows;
-    this.#keyspace = keyspace;
-    this.#placement = placement;
-    this.#policy = policy;
-    this.#done = done;
     this.#plan = durabilityPlan(keyspace, policy.loose);
     this.#objects = new WrittenObjects(node, rows, policy);
     this.#tally = new Tally(keyspace.sloppy);
@@ -88,7 +76,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   /** For one row, after `start` has returned false. Writes that wait for the same key keep their order. */
   startWhenLoaded(): void {
     this.#enterFlight();
-    this.#node.replica.load(this.#rows[0].address, this);
+    this.node.replica.load(this.rows[0].address, this);
   }
 
   loaded(failure: Failure | undefined): void {
@@ -96,7 +84,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
       this.#finish(failure);
       return;
     }
-    this.#placement = this.#node.routes.placement(this.#rows[0].address.partition, this.#keyspace.n);
+    this.placement = this.node.routes.placement(this.rows[0].address.partition, this.keyspace.n);
     this.#write(null);
   }
 
@@ -112,11 +100,8 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   }
 
   putReplied(peer: Peer, status: number): void {
-    if (status === PUT_LEADER_INELIGIBLE) {
-      this.#rejectedAsLeader();
-      return;
-    }
-    if (status !== PUT_STORED) this.#missed(peer.id, status === PUT_STORE_FAILED);
+    if (status === PUT_LEADER_INELIGIBLE) this.#rejectedAsLeader();
+    else if (status !== PUT_STORED) this.#missed(peer.id, status === PUT_STORE_FAILED);
     else if (this.#isTransitional(peer.id)) this.#countTransitional();
     else this.#count(true);
   }
@@ -145,15 +130,15 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   /** A put without a context replaces a damaged row that has no other replica. Otherwise the key could never be written again. */
   #replacesDamage(failure: Failure): boolean {
     const isDamage = failure.code === 'StoreFailed' && failure.isDamage === true;
-    const replaces = isDamage && this.#rows[0].context === undefined && this.#placement.targets.length === 1;
+    const replaces = isDamage && this.rows[0].context === undefined && this.placement.targets.length === 1;
     // The lost row may have had dots of this actor.
-    if (replaces) this.#node.identity.objectsLeave();
+    if (replaces) this.node.identity.objectsLeave();
     return replaces;
   }
 
   /** One rejection fails the write: the new leader may already have read the keys. */
   #rejectedAsLeader(): void {
-    this.#node.leads.wasRefused();
+    this.node.leads.wasRefused();
     this.#tally.discard();
     this.#leaveFlight();
     const answered = this.#tally.successes;
@@ -165,14 +150,14 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   /** The durability byte of the request, with the flag that marks a leader's write. */
   get #safety(): number {
     const { remote } = this.#plan;
-    return this.#policy.asLeader === true ? remote | AS_LEAD : remote;
+    return this.policy.asLeader === true ? remote | AS_LEAD : remote;
   }
 
   #enterFlight(): void {
     if (this.#isInFlight) return;
     this.#isInFlight = true;
-    this.#node.counters.coordinated_puts += this.#rows.length;
-    this.#node.writes.begin(this.#objects.valueBytes);
+    this.node.counters.coordinated_puts += this.rows.length;
+    this.node.writes.begin(this.#objects.valueBytes);
   }
 
   /** Releases the objects once the write has ended and no response is outstanding. */
@@ -182,13 +167,13 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
 
   /** Whether enough nodes are reachable and the deadline has not passed. If not, this ends the write. */
   #mayWrite(): boolean {
-    const { sloppy } = this.#keyspace;
-    const { targets, n, isPrimary, isOwn } = this.#placement;
+    const { sloppy } = this.keyspace;
+    const { targets, n, isPrimary, isOwn } = this.placement;
     const w = this.#w;
     const primaries = countReachable(targets, 0, n);
     const reachable = primaries < w && sloppy ? countReachable(targets, 0, targets.length) : primaries;
-    const { notAfterUs } = this.#policy;
-    if (reachable < w || (notAfterUs !== undefined && isPast(notAfterUs, this.#node))) {
+    const { notAfterUs } = this.policy;
+    if (reachable < w || (notAfterUs !== undefined && isPast(notAfterUs, this.node))) {
       this.#finish({ code: 'WriteQuorumNotMet', answered: reachable < w ? reachable : 0, needed: w, attempted: false });
       return false;
     }
@@ -205,41 +190,41 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     this.#tally.expect(1);
     // If the local replica has rejected the objects, no other node may have them. This actor's next dot for the key would
     // claim to have seen this one, and merges would drop it.
-    if (status !== REFUSED || this.#policy.isDue === true) {
+    if (status !== REFUSED || this.policy.isDue === true) {
       // The local replica counts once the hints are as durable as the objects.
       if (this.#coveredPrimary !== undefined)
         this.#localWaits += this.#objects.keepHints(this.#coveredPrimary, this.#plan.local, this);
       this.#send();
     }
-    if (status !== REFUSED) this.#policy.storedLocally?.(this.#rows.length);
+    if (status !== REFUSED) this.policy.storedLocally?.(this.rows.length);
     if (status === STORED) this.stored(undefined);
   }
 
   #finish(failure: Failure | undefined): void {
     this.#finished = true;
     // A write that is rejected before it begins counts too.
-    if (!this.#isInFlight) this.#node.counters.coordinated_puts += this.#rows.length;
-    if (this.#age !== undefined) this.#node.writes.isAnswered(this.#age);
+    if (!this.#isInFlight) this.node.counters.coordinated_puts += this.rows.length;
+    if (this.#age !== undefined) this.node.writes.isAnswered(this.#age);
     this.#age = undefined;
-    const nowUs = this.#node.world.clock.monotonicUs();
+    const nowUs = this.node.world.clock.monotonicUs();
     const us = nowUs - this.#startedUs;
-    this.#node.writes.took(us, nowUs);
+    this.node.writes.took(us, nowUs);
     this.#leaveFlight();
-    if (failure?.code === 'StoreFailed' && !this.#sent && this.#policy.elsewhere !== undefined) {
-      this.#policy.elsewhere(this.#rows, failure, this.#done);
+    if (failure?.code === 'StoreFailed' && !this.#sent && this.policy.elsewhere !== undefined) {
+      this.policy.elsewhere(this.rows, failure, this.done);
       return;
     }
-    if (failure?.code === 'WriteQuorumNotMet') this.#node.counters.write_quorum_failures++;
-    this.#node.putLatency.record(us);
-    if (this.#sent) this.#done(failure && ofPart(failure), this.#objects.all);
-    else this.#done(failure && beforeWriting(failure), []);
+    if (failure?.code === 'WriteQuorumNotMet') this.node.counters.write_quorum_failures++;
+    this.node.putLatency.record(us);
+    if (this.#sent) this.done(failure && ofPart(failure), this.#objects.all);
+    else this.done(failure && beforeWriting(failure), []);
     this.#releaseIfIdle();
   }
 
   #send(): void {
     this.#sent = true;
-    this.#age = this.#node.writes.awaits();
-    const { targets, n, written, isOwn } = this.#placement;
+    this.#age = this.node.writes.awaits();
+    const { targets, n, written, isOwn } = this.placement;
     // The local replica's response is expected already.
     this.#tally.expect(isOwn ? written - 1 : written);
     if (written > n) this.#tally.awaitTransitional(countReachable(targets, n, written));
@@ -257,32 +242,32 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
    * request, for example under load; a fallback is then used only if W cannot be reached without it.
    */
   #missed(id: NodeId, failed: boolean): void {
-    const primary = this.#fallbacks?.meantFor(id) ?? id;
-    const { targets } = this.#placement;
+    const primary = this.#fallbacks?.meantFor.get(id) ?? id;
+    const { targets } = this.placement;
     const place = targets.findIndex((target) => target.id === primary);
-    const role = roleAt(this.#placement, place);
+    const role = roleAt(this.placement, place);
     if (primary !== this.#coveredPrimary && role !== 'receiver') {
       const needed = role !== 'retiring' && (failed || this.#tally.attainable - 1 < this.#w);
-      if (needed && !this.#finished && this.#keyspace.sloppy && this.#sendToFallback(primary)) return;
+      if (needed && !this.#finished && this.keyspace.sloppy && this.#sendToFallback(primary)) return;
       // Hints are only for nodes that are down; anti-entropy repairs a slow node. A retiring holder gets them because it becomes a
       // primary again at once if the ring changes back. A receiver needs none: it fetches the whole partition.
-      if (!isReachable(targets[place])) for (const { address } of this.#rows) this.#node.hints.note(primary, address);
+      if (!isReachable(targets[place])) for (const { address } of this.rows) this.node.hints.note(primary, address);
     }
     this.#count(false);
   }
 
   #sendToFallback(primary: NodeId): boolean {
-    this.#fallbacks ??= new Fallbacks(this.#placement);
+    this.#fallbacks ??= new Fallbacks(this.placement);
     const peer = this.#fallbacks.take(primary);
     if (peer === undefined) return false;
-    this.#node.counters.stand_ins++;
-    this.#objects.sendInstead(peer, this, this.#safety, primary);
+    this.node.counters.stand_ins++;
+    this.#objects.send(peer, this, this.#safety, primary);
     return true;
   }
 
   /** Whether the node is a receiver or a retiring holder. */
   #isTransitional(id: NodeId): boolean {
-    const { targets, n, written } = this.#placement;
+    const { targets, n, written } = this.placement;
     for (let place = n; place < written; place++) if (targets[place]?.id === id) return true;
     return false;
   }
@@ -294,7 +279,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
       return;
     }
     if (this.#plan.localRequired && !this.#finished) this.#syncElsewhere(failure);
-    const { targets, ownPlace } = this.#placement;
+    const { targets, ownPlace } = this.placement;
     const own = targets[ownPlace];
     if (own === undefined || this.#coveredPrimary !== undefined) this.#count(false);
     else this.#missed(own.id, true);
@@ -302,9 +287,9 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
 
   /** For `fsync-one`: sends the objects again to one replica after the other, until one has synced them. */
   #syncElsewhere(failure: Failure): void {
-    const { targets, written } = this.#placement;
+    const { targets, written } = this.placement;
     const holders = targets.flatMap(({ id, peer }, place) =>
-      peer?.reachable() === true && (place < written || this.#fallbacks?.has(id)) ? [peer] : [],
+      peer?.reachable() === true && (place < written || this.#fallbacks?.meantFor.has(id)) ? [peer] : [],
     );
     // The write waits for this response, which does not count towards W.
     this.#tally.expect(1);
@@ -335,12 +320,12 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     const own = this.#localWaits > 0 && this.#localFailure === undefined ? 1 : 0;
     if (this.#sent && this.#tally.outstanding > own) return;
     this.#isInFlight = false;
-    this.#node.writes.end(this.#objects.valueBytes);
+    this.node.writes.end(this.#objects.valueBytes);
   }
 
   /** A fallback's own replica does not count while all primaries are reachable, because no later read would include it. */
   #countLocal(): void {
-    const { isPrimary, isOwn } = this.#placement;
+    const { isPrimary, isOwn } = this.placement;
     if (isOwn && !isPrimary) this.#countTransitional();
     else this.#count(isPrimary || this.#isFallback);
   }
@@ -356,7 +341,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
       this.#releaseIfIdle();
       return;
     }
-    if (this.#policy.merges === true && this.#localWaits > 0 && this.#localFailure === undefined) return;
+    if (this.policy.merges === true && this.#localWaits > 0 && this.#localFailure === undefined) return;
     const w = this.#w;
     const verdict = this.#tally.verdict(w);
     if (verdict === QUORUM_MET && (this.#requiredSafe || !this.#plan.localRequired)) this.#finish(undefined);
@@ -369,6 +354,6 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
 
   /** The W of the keyspace, but at most the number of primaries. */
   get #w(): number {
-    return Math.min(this.#keyspace.w, this.#placement.n);
+    return Math.min(this.keyspace.w, this.placement.n);
   }
 }

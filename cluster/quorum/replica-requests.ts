@@ -123,22 +123,19 @@ export class ReplicaRequests implements Omit<PeerRequests, 'forward' | 'forwardT
 class InboundPut implements WriteWaiter {
   /** The status if all goes well. */
   success = PUT_STORED;
-  readonly #from: Inbound;
-  readonly #requestId: number;
-  #awaited: number;
   #failure: Failure | undefined;
 
   /** `awaited`: how often `stored` will be called. */
-  constructor(from: Inbound, requestId: number, awaited: number) {
-    this.#from = from;
-    this.#requestId = requestId;
-    this.#awaited = awaited;
-  }
+  constructor(
+    private readonly from: Inbound,
+    private readonly requestId: number,
+    private awaited: number,
+  ) {}
 
   stored(failure: Failure | undefined): void {
     this.#failure ??= failure;
-    if (--this.#awaited === 0)
-      this.#from.replyPut(this.#requestId, this.#failure ? putStatus(this.#failure) : this.success);
+    if (--this.awaited === 0)
+      this.from.replyPut(this.requestId, this.#failure ? putStatus(this.#failure) : this.success);
   }
 }
 

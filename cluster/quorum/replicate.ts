@@ -21,7 +21,10 @@ import { addValueBytes, type Policy, type ReplicateDone, type RowPut } from './r
  */
 export function replicate(node: WriteDependencies, rows: readonly RowPut[], policy: Policy, done: ReplicateDone): void {
   if (rows.length === 1) {
-    const write = writeOfOne(node, rows, policy, done);
+    const { address } = rows[0];
+    const keyspace = node.keyspaces.ofRow(address);
+    const placement = node.routes.placement(address.partition, keyspace.n);
+    const write = new QuorumWrite(node, rows, keyspace, placement, policy, done);
     if (!write.start()) write.startWhenLoaded();
   } else if (!replicateLoaded(node, rows, policy, done)) replicateWhenLoaded(node, rows, policy, done);
 }
@@ -33,9 +36,8 @@ export function replicateLoaded(
   policy: Policy,
   done: ReplicateDone,
 ): boolean {
-  if (rows.length === 1) return writeOfOne(node, rows, policy, done).start();
   const groups = groupsOf(node, rows);
-  if (groups.length === 1 && groups[0].isOneStep) return groups[0].start(node, policy, done);
+  if (rows.length === 1 || (groups.length === 1 && groups[0].isOneStep)) return groups[0].start(node, policy, done);
   if (rows.some(({ address }) => node.replica.peek(address) === undefined)) return false;
   const ended = afterAll(groups.length, (failure) => done(failure, []));
   for (const group of groups) {
@@ -60,17 +62,6 @@ export function replicateSeparately(
 export function areOneStep(node: WriteDependencies, rows: readonly RowPut[]): boolean {
   const [group, ...others] = groupsOf(node, rows);
   return others.length === 0 && (rows.length === 1 || group?.isOneStep === true);
-}
-
-function writeOfOne(
-  node: WriteDependencies,
-  rows: readonly RowPut[],
-  policy: Policy,
-  done: ReplicateDone,
-): QuorumWrite {
-  const { address } = rows[0];
-  const keyspace = node.keyspaces.ofRow(address);
-  return new QuorumWrite(node, rows, keyspace, node.routes.placement(address.partition, keyspace.n), policy, done);
 }
 
 function replicateWhenLoaded(

@@ -15,7 +15,6 @@ import { addressFault, writeKey } from '../wire/messages.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 
 const ROW_FIELDS_BYTES = 11;
-const NOTHING: Buffer = Buffer.alloc(0);
 
 export interface HeldVersion {
   readonly address: Address;
@@ -50,38 +49,29 @@ export function isSame(answer: Buffer, index: number): boolean {
 /** Serves `QUERY_KIND.sameVersions`. A truncated request gets an empty response. */
 export function answerSameVersions(replica: Replica, partitionCount: number): AnswerQuery {
   return (_from, body, answer) => {
-    const ends = rowEnds(body);
-    if (ends === undefined) {
-      answer(NOTHING);
-      return;
+    const bounds = rowBounds(body);
+    const same = Buffer.alloc(bounds.length - 1);
+    for (let i = 0; i < same.length; i++) {
+      replica.ahead.expect(body[bounds[i] + 2], body, bounds[i] + ROW_FIELDS_BYTES, bounds[i + 1]);
     }
-    const { ahead } = replica;
-    let start = 0;
-    for (const end of ends) {
-      ahead.expect(body[start + 2], body, start + ROW_FIELDS_BYTES, end);
-      start = end;
-    }
-    ahead.fetchToRead();
-    const same = Buffer.alloc(ends.length);
-    start = 0;
-    for (let i = 0; i < ends.length; i++) {
-      if (holdsRow(replica, partitionCount, body, start, ends[i])) same[i] = 1;
-      start = ends[i];
+    replica.ahead.fetchToRead();
+    for (let i = 0; i < same.length; i++) {
+      if (holdsRow(replica, partitionCount, body, bounds[i], bounds[i + 1])) same[i] = 1;
     }
     answer(same);
   };
 }
 
-/** Where each row ends. Undefined: the last one is truncated. */
-function rowEnds(body: Buffer): number[] | undefined {
-  const ends: number[] = [];
+/** 0, and then the end of each row. A truncated request has no rows. */
+function rowBounds(body: Buffer): number[] {
+  const bounds = [0];
   for (let at = 0; at < body.length; ) {
-    if (body.length - at < ROW_FIELDS_BYTES) return undefined;
+    if (body.length - at < ROW_FIELDS_BYTES) return [0];
     at += ROW_FIELDS_BYTES + readU32(body, at + 7);
-    if (at > body.length) return undefined;
-    ends.push(at);
+    if (at > body.length) return [0];
+    bounds.push(at);
   }
-  return ends;
+  return bounds;
 }
 
 function holdsRow(replica: Replica, partitionCount: number, body: Buffer, start: number, end: number): boolean {

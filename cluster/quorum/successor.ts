@@ -2,7 +2,6 @@
 
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
-import type { ActorId } from '../version/actor.js';
 import { readActor } from '../version/actor.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../version/codec.js';
 import {
@@ -22,23 +21,6 @@ import { TOO_LARGE, TOO_MANY_SIBLINGS } from './put-refusals.js';
 
 const SEEN_NOTHING: VersionVector = new Map();
 
-/** The record after a put, and whether its clock had to be truncated. */
-export interface Successor {
-  /** Undefined: the siblings have too many actors, and the put must be refused. */
-  readonly record: Buffer | undefined;
-  readonly truncated: boolean;
-}
-
-/** The source of new dots, and the limits of a put. */
-export interface Minting {
-  /** 8 bytes: the actor of the new dots. */
-  readonly actor: Buffer;
-  /** Returns the next counter. */
-  readonly mint: () => number;
-  readonly clockEntriesMax: number;
-  readonly isMember: (actor: ActorId) => boolean;
-}
-
 /** Whether `encodeReplacing` can replace everything seen by one value. It can if no clock has to be truncated. */
 export function isPlainReplacement(current: ObjectBytes | null, actor: Buffer, clockEntriesMax: number): boolean {
   if (current === null) return true;
@@ -48,39 +30,8 @@ export function isPlainReplacement(current: ObjectBytes | null, actor: Buffer, c
 }
 
 /**
- * The object after a put. Siblings that `context` has seen are removed (undefined: all). Each written value gets a dot
- * of its own. The clock is truncated to `clockEntriesMax` (Dynamo §4.4).
- */
-export function encodeSuccessor(
-  current: ObjectBytes | null,
-  context: VersionVector | undefined,
-  written: readonly Written[],
-  minting: Minting,
-): Successor {
-  const { actor, mint, clockEntriesMax, isMember } = minting;
-  const only = context === undefined && written.length === 1 ? written[0] : undefined;
-  if (only !== undefined && isPlainReplacement(current, actor, clockEntriesMax)) {
-    return { record: encodeReplacing(current ?? undefined, actor, mint(), only), truncated: false };
-  }
-  const actorId = readActor(actor, 0);
-  let object: VersionedObject | undefined = current === null ? undefined : decodeObject(current);
-  let seen = context;
-  for (const one of written) {
-    const dot = { actor: actorId, counter: mint() };
-    object = put(object, seen, { ...one, dot, value: Buffer.from(one.value) });
-    // Further values are added as siblings of the first.
-    seen = SEEN_NOTHING;
-  }
-  if (object === undefined) throw new Error('a put must write something');
-  const capped = truncateClock(object, clockEntriesMax, isMember);
-  const entries = capped.clock.size;
-  const entriesBefore = current === null ? 0 : clockEntryCount(current);
-  if (entries > CLOCK_ENTRIES_LEFT_MAX && entries > entriesBefore) return { record: undefined, truncated: false };
-  return { record: encodeObject(capped), truncated: entries < object.clock.size };
-}
-
-/**
  * HOT PATH. The record after a put on `current`, with dots from this node's clock. Undefined: the put must be refused.
+ * Siblings that `context` has seen are removed (undefined: all). The clock is truncated to `clockEntriesMax` (Dynamo §4.4).
  * `memory`, if given, is large enough for the case that the first value replaces everything; the record may then be in it. `counter`: that of the
  * only value that is written, if it is not to be the next one.
  */
@@ -93,17 +44,26 @@ export function successorOf(
   memory?: Buffer,
   counter?: number,
 ): Buffer | undefined {
-  if (context !== undefined || written.length !== 1 || !isPlainReplacement(current, actor, node.clockEntriesMax)) {
-    const successor = encodeSuccessor(current, context, written, mintingAt(node, actor, counter));
-    if (successor.truncated) node.counters.clock_truncations++;
-    return successor.record;
-  }
-  return encodeReplacing(current ?? undefined, actor, counter ?? node.hybridClock.next(), written[0], memory);
-}
-
-function mintingAt(node: VersioningDependencies, actor: Buffer, counter: number | undefined): Minting {
   const { hybridClock, clockEntriesMax } = node;
-  return { actor, mint: () => counter ?? hybridClock.next(), clockEntriesMax, isMember: (id) => node.isMember(id) };
+  if (context === undefined && written.length === 1 && isPlainReplacement(current, actor, clockEntriesMax)) {
+    return encodeReplacing(current ?? undefined, actor, counter ?? hybridClock.next(), written[0], memory);
+  }
+  const actorId = readActor(actor, 0);
+  let object: VersionedObject | undefined = current === null ? undefined : decodeObject(current);
+  let seen = context;
+  for (const one of written) {
+    const dot = { actor: actorId, counter: counter ?? hybridClock.next() };
+    object = put(object, seen, { ...one, dot, value: Buffer.from(one.value) });
+    // Further values are added as siblings of the first.
+    seen = SEEN_NOTHING;
+  }
+  if (object === undefined) throw new Error('a put must write something');
+  const capped = truncateClock(object, clockEntriesMax, node.isMember.bind(node));
+  const entries = capped.clock.size;
+  const entriesBefore = current === null ? 0 : clockEntryCount(current);
+  if (entries > CLOCK_ENTRIES_LEFT_MAX && entries > entriesBefore) return undefined;
+  if (entries < object.clock.size) node.counters.clock_truncations++;
+  return encodeObject(capped);
 }
 
 /** The counter of a value that counts as written `us` µs ago, but after `current`. Only primaries backdate. */

@@ -14,16 +14,13 @@ export type Verdict = typeof QUORUM_MET | typeof QUORUM_PENDING | typeof QUORUM_
  * have the write (see `placement/placement.ts`).
  */
 export class Tally {
-  readonly #isSloppy: boolean;
   #outstanding = 0;
   #regular = 0;
   #transitional = 0;
   #transitionalAwaited = 0;
 
   /** `isSloppy`: transitional replicas count towards the quorum, as fallbacks do. */
-  constructor(isSloppy: boolean) {
-    this.#isSloppy = isSloppy;
-  }
+  constructor(private readonly isSloppy: boolean) {}
 
   /** Requests that have neither succeeded nor failed. */
   get outstanding(): number {
@@ -69,7 +66,7 @@ export class Tally {
   /** `quorum`: R or W, at most the number of primaries. */
   verdict(quorum: number): Verdict {
     const { successes } = this;
-    const counted = this.#isSloppy ? successes : this.#regular;
+    const counted = this.isSloppy ? successes : this.#regular;
     if (counted < quorum) return counted + this.#outstanding < quorum ? QUORUM_FAILED : QUORUM_PENDING;
     const wanted = quorum + this.#transitionalAwaited;
     return successes >= wanted || successes + this.#outstanding < wanted ? QUORUM_MET : QUORUM_PENDING;

@@ -12,8 +12,7 @@ import { isPrimary } from './key-placement.js';
 import { ANSWER_WITHIN_MS, WRITE_AGAIN_MS, WRITE_MS_MAX } from './limits.js';
 import { mayHaveWritten, ofPart } from './outcome.js';
 import { areOneStep, replicate } from './replicate.js';
-import type { Policy, RowPut } from './row-put.js';
-import { madeRow } from './row-put.js';
+import { madeRow, type Policy, type RowPut } from './row-put.js';
 
 /** A final object for a row. */
 export interface FinalRow {

@@ -27,29 +27,27 @@ export class WrittenObjects {
   readonly all: Buffer[];
   /** Bytes of all written values. */
   readonly valueBytes: number;
-  readonly #node: WriteDependencies;
-  readonly #rows: readonly RowPut[];
-  readonly #policy: Policy;
   /** Undefined for one row. */
   #group: RowGroup | undefined;
   /** The memory of the only object, if it will be used again after the write. */
   #memory: SpareBlock | undefined;
 
-  constructor(node: WriteDependencies, rows: readonly RowPut[], policy: Policy) {
+  constructor(
+    private readonly node: WriteDependencies,
+    private readonly rows: readonly RowPut[],
+    private readonly policy: Policy,
+  ) {
     this.all = new Array(rows.length);
-    this.#node = node;
-    this.#rows = rows;
-    this.#policy = policy;
     this.valueBytes = rows.reduce(addValueBytes, 0);
   }
 
   /** Makes all objects, or says why not. `unknown`: what a key that is not in memory counts as. */
   make(unknown: null | undefined): Obstacle | undefined {
-    const { replica, identity, hybridClock } = this.#node;
-    const rows = this.#rows;
+    const { replica, identity, hybridClock } = this.node;
+    const rows = this.rows;
     for (let at = 0; at < rows.length; at++) {
       const row = rows[at];
-      if (row.made !== undefined && this.#policy.merges === true) {
+      if (row.made !== undefined && this.policy.merges === true) {
         hybridClock.observe(highestCounter(row.made));
         this.all[at] = row.made;
         continue;
@@ -66,41 +64,35 @@ export class WrittenObjects {
 
   /** Gives the objects to the local replica, in the tick that built them. Undefined: a key has left memory, and nothing was written. */
   writeLocally(durability: Durability, waiter: WriteWaiter): StoreAnswer | undefined {
-    const { replica } = this.#node;
-    const rows = this.#rows;
-    const merges = this.#policy.merges === true;
+    const { replica } = this.node;
+    const rows = this.rows;
+    const merges = this.policy.merges === true;
     if (rows.length === 1) {
       const { address } = rows[0];
       if (merges) return replica.merge(address, this.all[0], durability, waiter);
       return replica.store(address, this.all[0], durability, waiter);
     }
-    const isWhole = !merges && this.#policy.isSeparable !== true && rows.some(({ made }) => made !== undefined);
+    const isWhole = !merges && this.policy.isSeparable !== true && rows.some(({ made }) => made !== undefined);
     this.#group = { addresses: rows.map(({ address }) => address), objects: this.all, isWhole };
     replica.ahead.again();
     if (merges) return mergeTogether(replica, this.#group, durability, waiter);
     return replica.writeTogether(this.#group, false, durability, waiter);
   }
 
-  /** Sends the objects to a peer, for itself. */
-  send(peer: Peer, handler: PutHandler, safety: number): void {
+  /** Sends the objects to a peer, for itself or as the fallback for `primary`. */
+  send(peer: Peer, handler: PutHandler, safety: number, primary?: NodeId): void {
     const object = this.all[0];
-    const { address } = this.#rows[0];
-    if (this.#group !== undefined) peer.putTogether(handler, undefined, this.#group, safety);
+    const { address } = this.rows[0];
+    if (this.#group !== undefined) peer.putTogether(handler, primary, this.#group, safety);
+    else if (primary !== undefined) peer.putHinted(handler, primary, address, safety, object, object.length);
     else if (object.length >= UNCOPIED_BYTES_MIN) peer.putUncopied(handler, address, safety, object);
     else peer.put(handler, address, safety, object, object.length);
   }
 
-  /** Sends the objects to a peer that is a fallback for `primary`. */
-  sendInstead(peer: Peer, handler: PutHandler, safety: number, primary: NodeId): void {
-    const object = this.all[0];
-    if (this.#group !== undefined) peer.putTogether(handler, primary, this.#group, safety);
-    else peer.putHinted(handler, primary, this.#rows[0].address, safety, object, object.length);
-  }
-
   /** Keeps hints for a node for which this one is a fallback. Returns how many times `waiter` will be called. */
   keepHints(target: NodeId, durability: Durability, waiter: WriteWaiter): number {
-    const { hints } = this.#node;
-    return this.#rows.filter(({ address }) => hints.keep(target, address, durability, waiter) !== STORED).length;
+    const { hints } = this.node;
+    return this.rows.filter(({ address }) => hints.keep(target, address, durability, waiter) !== STORED).length;
   }
 
   /** A link may still have to send an object when the write is over. So its memory is not used again. */
@@ -116,7 +108,7 @@ export class WrittenObjects {
   }
 
   #makeOne(at: number, row: RowPut, current: ObjectBytes | null): Obstacle | undefined {
-    const node = this.#node;
+    const node = this.node;
     const { replica, hybridClock } = node;
     const { address, context, written, made } = row;
     if (context !== undefined) hybridClock.observe(highestSeen(context));
@@ -125,10 +117,10 @@ export class WrittenObjects {
       const joined = joinMade(node, address, current, made);
       // No replica takes a row of a group that was flushed since.
       this.all[at] = joined ?? made;
-      return joined === undefined && this.#rows.length === 1 ? FLUSHED : undefined;
+      return joined === undefined && this.rows.length === 1 ? FLUSHED : undefined;
     }
     const actor = replica.mintingActor(current);
-    if (this.valueBytes >= SPARE_BYTES_MIN && this.#rows.length === 1 && this.#policy.reusesMemory === true) {
+    if (this.valueBytes >= SPARE_BYTES_MIN && this.rows.length === 1 && this.policy.reusesMemory === true) {
       this.#memory = spareMemory.take(replacingBytes(current ?? undefined, actor, written[0]));
     }
     const object = successorOf(node, current, context, written, actor, this.#memory);

@@ -8,60 +8,56 @@ import type { CommandDone, LongRead, ModifyDone } from '../executor/keys.js';
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
 import type { Change } from '../updates/change.js';
-import type { Increment } from '../updates/increment.js';
-import { ClientOrder } from './client-order.js';
+import { ClientOrder, heldKey } from './client-order.js';
 import type { ClientCommand } from './commands-request.js';
 import { type IncrementAnswer, IncrementSum } from './increment-sum.js';
+import { UpdateRequest } from './leader-request.js';
 import { COMMANDS_A_REQUEST_MAX } from './limits.js';
 import type { RequestBatcher } from './request-batcher.js';
 
 export class ClientChanges {
   /** Also of the client's gets and puts. */
   readonly order = new ClientOrder<IncrementSum | CommandBatch>();
-  readonly #batcher: RequestBatcher;
 
-  constructor(batcher: RequestBatcher) {
-    this.#batcher = batcher;
-  }
+  constructor(private readonly batcher: RequestBatcher) {}
 
   /** As `Keys.modify`. */
   modify<T>(address: Address, change: Change, state: T, done: ModifyDone<T>): void {
-    if (this.order.isFree(address) || !this.#waits(address, change, state, done))
+    if (this.order.isWritable(heldKey(address)) || !this.#waits(address, change, state, done))
       this.#change(address, change, state, done);
   }
 
   #waits<T>(address: Address, change: Change, state: T, done: ModifyDone<T>): boolean {
-    if (change.kind === 'increment') return this.#incrementWaits(address, change, state, done);
-    return this.order.waitsToWrite(address, () => this.modify(address, change, state, done));
+    if (change.kind !== 'increment')
+      return this.order.waitsToWrite(heldKey(address), () => this.modify(address, change, state, done));
+    const answer: IncrementAnswer = (failure, applied, value, object) => done(state, failure, applied, value, object);
+    const last = this.order.lastInLine.get(heldKey(address));
+    if (last instanceof IncrementSum && last.address.db === address.db && last.takes(change, answer)) return true;
+    return this.#enqueues(new IncrementSum(address, change, answer));
   }
 
   #change<T>(address: Address, change: Change, state: T, done: ModifyDone<T>): void {
-    this.order.hold(address);
-    this.#batcher.update(address, change, ({ failure, applied, previous, object }) => {
+    this.order.hold(heldKey(address));
+    new UpdateRequest(this.batcher, address, change, ({ failure, applied, previous, object }) => {
       done(state, failure, applied, previous, object);
-      this.order.release(address);
-    });
+      this.order.release(heldKey(address));
+    }).start();
   }
 
-  #incrementWaits<T>(address: Address, change: Increment, state: T, done: ModifyDone<T>): boolean {
-    const answer: IncrementAnswer = (failure, applied, value, object) => done(state, failure, applied, value, object);
-    const last = this.order.lastInLine(address);
-    if (last instanceof IncrementSum && last.address.db === address.db && last.takes(change, answer)) return true;
-    const sum = new IncrementSum(address, change, answer);
-    if (!this.order.waitsToWrite(address, () => this.#add(sum))) return false;
-    this.order.setLastInLine(address, sum);
-    return true;
+  /** Whether it has to wait. Later requests may then join it. */
+  #enqueues(queued: IncrementSum | CommandBatch): boolean {
+    const held = heldKey(queued.address);
+    const waits = this.order.waitsToWrite(held, () => this.#run(queued));
+    if (waits) this.order.lastInLine.set(held, queued);
+    return waits;
   }
 
-  /** The waiting increments have their turn. */
   #add(sum: IncrementSum): void {
     const { address } = sum;
-    this.order.leavesLine(address, sum);
-    if (this.order.waitsToWrite(address, () => this.#add(sum))) return;
     this.#change(address, sum.change, sum, (_sum, failure, _applied, value, object) => {
       // Before everything that has arrived since.
       for (const alone of sum.ended(failure, value, object).reverse()) {
-        this.order.holdWith(address, () => this.#add(alone));
+        this.order.holdWith(heldKey(address), () => this.#run(alone));
       }
     });
   }
@@ -70,25 +66,27 @@ export class ClientChanges {
   command(address: Address, request: CommandRequest, done: CommandDone, read: LongRead | undefined): void {
     const { order } = this;
     const isNext = read?.isNext === true;
-    const isFree = !isNext && order.isFree(address);
-    const last = isNext || isFree ? undefined : order.lastInLine(address);
+    const isFree = !isNext && order.isWritable(heldKey(address));
+    const last = isNext || isFree ? undefined : order.lastInLine.get(heldKey(address));
     if (last instanceof CommandBatch && last.address.db === address.db && last.takes(request, done, read)) return;
     const batch = new CommandBatch(address, order);
     batch.takes(request, done, read);
-    if (isNext) order.goOnWith(address, () => this.#run(batch));
-    else if (!isFree && order.waitsToWrite(address, () => this.#run(batch))) order.setLastInLine(address, batch);
-    else this.#send(batch);
+    if (isNext) order.goOnWith(heldKey(address), () => this.#run(batch));
+    else if (isFree || !this.#enqueues(batch)) this.#send(batch);
   }
 
-  /** The waiting commands have their turn. */
-  #run(batch: CommandBatch): void {
-    this.order.leavesLine(batch.address, batch);
-    if (!this.order.waitsToWrite(batch.address, () => this.#run(batch))) this.#send(batch);
+  /** The waiting increments or commands have their turn. */
+  #run(queued: IncrementSum | CommandBatch): void {
+    const held = heldKey(queued.address);
+    if (this.order.lastInLine.get(held) === queued) this.order.lastInLine.delete(held);
+    if (this.order.waitsToWrite(held, () => this.#run(queued))) return;
+    if (queued instanceof CommandBatch) this.#send(queued);
+    else this.#add(queued);
   }
 
   #send({ address, commands, isShared }: CommandBatch): void {
-    this.order.hold(address);
-    this.#batcher.commands(address, commands, isShared);
+    this.order.hold(heldKey(address));
+    this.batcher.commands(address, commands, isShared);
   }
 }
 
@@ -111,7 +109,7 @@ class CommandBatch {
     this.#unanswered++;
     const answered = (failure: Failure | undefined, answer: Buffer | undefined): void => {
       done(failure, answer);
-      if (--this.#unanswered === 0) this.order.release(this.address);
+      if (--this.#unanswered === 0) this.order.release(heldKey(this.address));
     };
     this.commands.push({ request, onlyReads: read !== undefined, answered });
     return true;

@@ -26,77 +26,44 @@ interface ItsTransactions {
   count: number;
 }
 
-/** `Last`: what may be taken up by the last operation that waits for a key. */
-export class ClientOrder<Last> {
-  readonly #order = new KeyOrder();
-  readonly #lastInLine = new Map<string, Last>();
+/** Keys are named by `heldKey`. `Last`: the last operation that waits for a key, if later ones may join it. */
+export class ClientOrder<Last> extends KeyOrder {
+  readonly lastInLine = new Map<string, Last>();
   #lastRead: ReadUnderWay | undefined;
   /** The keys that a write holds back until the gets under way have ended. */
   readonly #awaitsReads = new Set<string>();
   readonly #turns = new Map<string, ItsTransactions>();
 
-  /** Whether no key is held back. */
-  get isEmpty(): boolean {
-    return this.#order.isEmpty;
-  }
-
-  get hasReads(): boolean {
-    return this.#lastRead !== undefined;
+  get isIdle(): boolean {
+    return this.isEmpty && this.#lastRead === undefined;
   }
 
   /** Whether a write of the key would not wait. */
-  isFree(address: Address): boolean {
-    return this.#isFree(heldKey(address));
+  isWritable(held: string): boolean {
+    return this.isFree(held) && !this.#isRead(held);
   }
 
-  #isFree(held: string): boolean {
-    return this.#order.isFree(held) && !this.#isRead(held);
-  }
-
-  /** Whether something holds the key back. If so, `again` is called when it is this operation's turn. */
-  waits(address: Address, again: () => void): boolean {
-    return this.#waitsInLine(heldKey(address), again);
-  }
-
-  #waitsInLine(held: string, again: () => void): boolean {
-    if (!this.#order.waits(held, again)) return false;
-    this.#lastInLine.delete(held);
+  override waits(held: string, again: () => void): boolean {
+    if (!super.waits(held, again)) return false;
+    this.lastInLine.delete(held);
     return true;
   }
 
   /** As `waits`. A write also waits for gets of the key that are under way. */
-  waitsToWrite(address: Address, again: () => void): boolean {
-    return this.#waitsToWrite(heldKey(address), again);
-  }
-
-  #waitsToWrite(held: string, again: () => void): boolean {
-    if (this.#waitsInLine(held, again)) return true;
+  waitsToWrite(held: string, again: () => void): boolean {
+    if (this.waits(held, again)) return true;
     if (!this.#isRead(held)) return false;
-    this.#order.holdWith(held, again);
+    this.holdWith(held, again);
     this.#awaitsReads.add(held);
     return true;
   }
 
-  hold(address: Address): void {
-    this.#order.hold(heldKey(address));
-  }
-
-  /** Holds the key, and puts `first` in front of all that waits for it. */
-  holdWith(address: Address, first: () => void): void {
-    this.#order.holdWith(heldKey(address), first);
-  }
-
   /** Lets `next` have its turn before all that waits for the key. Only for an operation that has had its own. */
-  goOnWith(address: Address, next: () => void): void {
-    const held = heldKey(address);
+  goOnWith(held: string, next: () => void): void {
     // Otherwise whoever holds it lets go.
-    const isHeld = this.#order.isHeld(held);
-    this.#order.holdWith(held, next);
-    if (!isHeld) this.#order.release(held);
-  }
-
-  release(address: Address): void {
-    this.#order.release(heldKey(address));
+    const isHeld = this.isHeld(held);
+    this.holdWith(held, next);
+    if (!isHeld) this.release(held);
   }
 
   /** Resolves when earlier operations on these keys have ended. Later ones wait. `all`: see `heldKeys`. */
@@ -107,27 +74,12 @@ export class ClientOrder<Last> {
       let missing = each.size;
       if (missing === 0) resolve();
       const enter = (held: string): void => {
-        if (this.#waitsToWrite(held, () => enter(held))) return;
-        this.#order.hold(held);
+        if (this.waitsToWrite(held, () => enter(held))) return;
+        this.hold(held);
         if (--missing === 0) resolve();
       };
       for (const held of each) enter(held);
     });
-  }
-
-  /** What waits last for a key, if it may be taken up by it. */
-  lastInLine(address: Address): Last | undefined {
-    return this.#lastInLine.get(heldKey(address));
-  }
-
-  setLastInLine(address: Address, last: Last): void {
-    this.#lastInLine.set(heldKey(address), last);
-  }
-
-  /** `last` does not wait any more. */
-  leavesLine(address: Address, last: Last): void {
-    const held = heldKey(address);
-    if (this.#lastInLine.get(held) === last) this.#lastInLine.delete(held);
   }
 
   readBegins(read: ReadUnderWay): void {
@@ -144,7 +96,7 @@ export class ClientOrder<Last> {
     else after.before = before;
     if (this.#awaitsReads.size === 0 || !this.#awaitsReads.has(held) || this.#isRead(held)) return;
     this.#awaitsReads.delete(held);
-    this.#order.release(held);
+    this.release(held);
   }
 
   /** Whether a get of the key is under way. There are only few, because a connection has few requests under way. */
@@ -160,9 +112,9 @@ export class ClientOrder<Last> {
   placeAfter(all: readonly string[]): QueuePosition | 'anywhere' | undefined {
     let last: QueuePosition | undefined;
     for (const held of all) {
-      if (this.#isFree(held)) continue;
+      if (this.isWritable(held)) continue;
       const place = this.#turns.get(held)?.place;
-      if (place === undefined || this.#order.isAwaited(held)) return undefined;
+      if (place === undefined || this.isAwaited(held)) return undefined;
       if (last !== undefined && place.chain !== last.chain) return undefined;
       if (last === undefined || place.at > last.at) last = place;
     }
@@ -175,7 +127,7 @@ export class ClientOrder<Last> {
       const turns = this.#turns.get(held);
       if (turns === undefined) {
         this.#turns.set(held, { place, count: 1 });
-        this.#order.hold(held);
+        this.hold(held);
       } else {
         turns.place = place;
         turns.count++;
@@ -188,7 +140,7 @@ export class ClientOrder<Last> {
       const turns = this.#turns.get(held);
       if (turns === undefined || --turns.count > 0) continue;
       this.#turns.delete(held);
-      this.#order.release(held);
+      this.release(held);
     }
   }
 }

@@ -7,8 +7,7 @@
  * ```
  */
 
-import type { CommandRequest } from '../collections/key-command.js';
-import { requestBytes } from '../collections/key-command.js';
+import { type CommandRequest, requestBytes } from '../collections/key-command.js';
 import type { Change } from '../updates/change.js';
 import { type Operate, operate } from '../updates/operation.js';
 import { COMMAND_LIST } from '../updates/operations.js';

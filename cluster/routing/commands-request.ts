@@ -12,10 +12,8 @@ import type { Operate } from '../updates/operation.js';
 import { readable } from '../wire/byte-fields.js';
 import type { Peer } from '../wire/peer.js';
 import { commandChange, decodeAnswers } from './command-list.js';
-import type { ForwardedReply } from './forwarded.js';
-import { bareReply, decodeReply } from './forwarded.js';
-import type { Carrier } from './leader-request.js';
-import { LeaderRequest } from './leader-request.js';
+import { bareReply, decodeReply, type ForwardedReply } from './forwarded.js';
+import { type Carrier, LeaderRequest } from './leader-request.js';
 import { COMMANDS_A_REQUEST_MAX } from './limits.js';
 import { areElsewhere, comeLater, fetchAnswers } from './long-answers.js';
 
@@ -97,7 +95,7 @@ export class CommandsRequest extends LeaderRequest {
   /** Gets answers that are long or slow. `where` is valid until the first wait. */
   async #fetch(where: Buffer, leader: Peer): Promise<void> {
     const isWholeReply = comeLater(where);
-    const bytes = await fetchAnswers(where, leader, this.node.quorum.world.timers);
+    const bytes = await fetchAnswers(where, leader, this.node.quorum);
     const reply =
       bytes && (isWholeReply ? readable(() => decodeReply(bytes)) : { failure: undefined, previous: bytes });
     this.ended(reply ?? bareReply(ANSWER_LOST));

@@ -22,7 +22,6 @@ import type { RoutingDependencies } from './dependencies.js';
 import { encodeRequest, type ForwardedReply, type GetOrPut } from './forwarded.js';
 import { PUT_DEADLINE_MS_MIN, ROUNDS_MAX } from './limits.js';
 import { RoutedRequest } from './routed-request.js';
-import { sendAhead } from './send-ahead.js';
 import { coordinate } from './serve.js';
 
 export class ForwardOperation extends RoutedRequest implements Hedgeable {
@@ -118,7 +117,7 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
     const { counters, hedges, routes, world } = quorum;
     const mayHedge = anyPrimaryMayCoordinate(quorum, this.address);
     counters.forwarded++;
-    sendAhead(quorum, this.address, peer);
+    this.sendAhead(peer);
     const nowUs = world.clock.monotonicUs();
     this.sentUs = nowUs;
     if (mayHedge && !this.onlyReads) {

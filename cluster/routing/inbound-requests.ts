@@ -1,8 +1,7 @@
 /** HOT PATH. Serves all requests of peers: those to this replica, the forwarded ones, and queries. */
 
 import { NOT_LEADER } from '../executor/locked-key.js';
-import type { StrictKeys } from '../executor/strict-keys.js';
-import { IS_STRICT } from '../executor/strict-keys.js';
+import { IS_STRICT, type StrictKeys } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import { isLeader } from '../quorum/key-placement.js';
 import { isNothingDone, lacksRoom } from '../quorum/outcome.js';
@@ -84,11 +83,6 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
       this.#refuse(from, requestId, fault);
       return;
     }
-    if (isLate && kind !== 'get') {
-      quorum.counters.late_forwards++;
-      from.decline(requestId);
-      return;
-    }
     const answer = (reply: ForwardedReply): void => {
       if (reply.failure === NOT_LEADER) {
         from.decline(requestId);
@@ -97,18 +91,18 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
       const failure = kind === 'modify' && reply.failure && onTheWire(reply.failure, quorum.keyspaces.ofRow(address).w);
       from.replyForward(requestId, encodeReply(failure ? bareReply(failure) : reply, REPLY_MEMORY));
     };
-    if (node.strict.covers(address)) {
-      answer(bareReply(IS_STRICT));
-      return;
-    }
-    // Otherwise the two nodes disagree about the ring or about who is reachable, and the sender tries again.
-    if (!(kind === 'modify' ? isLeader(quorum, address) : acceptsForwarded(quorum, address))) {
+    if (isLate && kind !== 'get') {
+      quorum.counters.late_forwards++;
       from.decline(requestId);
-      return;
+    } else if (node.strict.covers(address)) answer(bareReply(IS_STRICT));
+    else if (kind === 'modify' ? isLeader(quorum, address) : acceptsForwarded(quorum, address)) {
+      quorum.counters.forwarded_here++;
+      if (kind === 'modify') runAtLeader(node, request, answer, notAfterUs);
+      else coordinate(node, request, answer, notAfterUs);
+    } else {
+      // The two nodes disagree about the ring or about who is reachable, and the sender tries again.
+      from.decline(requestId);
     }
-    quorum.counters.forwarded_here++;
-    if (kind === 'modify') runAtLeader(node, request, answer, notAfterUs);
-    else coordinate(node, request, answer, notAfterUs);
   }
 
   #refuse(from: Inbound, requestId: number, reason: string): void {

@@ -27,11 +27,9 @@ import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { Peer } from '../wire/peer.js';
 import { isCommand } from './command-list.js';
 import type { RoutingDependencies } from './dependencies.js';
-import type { ForwardedReply, Modification } from './forwarded.js';
-import { bareReply, changeBytes } from './forwarded.js';
+import { bareReply, changeBytes, type ForwardedReply, type Modification } from './forwarded.js';
 import { HOPELESS_MS, LEADER_CHECK_MS, LEADER_WAIT_MS_MAX, RESEND_MS, RESEND_MS_MAX } from './limits.js';
 import { RoutedRequest } from './routed-request.js';
-import { sendAhead } from './send-ahead.js';
 import { runAtLeader } from './serve.js';
 
 /** What takes requests to other nodes. */
@@ -80,7 +78,7 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
       return;
     }
     quorum.counters.forwarded++;
-    if (!isPrimary(quorum, address)) sendAhead(quorum, address, leader.peer);
+    if (!isPrimary(quorum, address)) this.sendAhead(leader.peer);
     this.carrier.carry(this, leader.peer, via);
   }
 
@@ -138,6 +136,7 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
   }
 }
 
+/** Updates that are in flight together may run in any order. */
 export class UpdateRequest extends LeaderRequest {
   protected readonly onlyReads = false;
 

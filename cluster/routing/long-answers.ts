@@ -7,9 +7,11 @@
  *                             length 0: the reply is still being made, and one byte stands for it until then
  * ```
  */
-import { ask } from '../background/peer-calls.js';
+
 import { REST_QUERY } from '../collections/summary-message.js';
 import { sleep, type Timers } from '../ports/timers.js';
+import type { QuorumDependencies } from '../quorum/dependencies.js';
+import { askAnyway } from '../quorum/eligibility/relay.js';
 import type { NodeId } from '../ring/ring.js';
 import { FieldReader, FieldWriter } from '../wire/byte-fields.js';
 import { encode } from '../wire/codecs.js';
@@ -29,16 +31,14 @@ const NO_COUNTER = Buffer.alloc(COUNTER_BYTES);
 export const NO_ROOM_FOR_ANSWERS = 'too many long answers are under way';
 
 export class LongAnswers {
-  readonly #timers: Timers;
-  readonly #self: NodeId;
   readonly #kept = new Map<number, Buffer>();
   #lastId = 0;
   #bytes = 0;
 
-  constructor(timers: Timers, self: NodeId) {
-    this.#timers = timers;
-    this.#self = self;
-  }
+  constructor(
+    private readonly timers: Timers,
+    private readonly self: NodeId,
+  ) {}
 
   /** Tells by `answer` that the reply comes later. To be given that reply once. */
   later(answer: (reply: ForwardedReply) => void): (reply: ForwardedReply) => void {
@@ -64,12 +64,12 @@ export class LongAnswers {
   #keep(id: number, answers: Buffer): void {
     this.#kept.set(id, answers);
     this.#bytes += answers.length;
-    this.#timers.after(ANSWER_KEPT_MS, () => this.#forget(id));
+    this.timers.after(ANSWER_KEPT_MS, () => this.#forget(id));
   }
 
   #mark(id: number, answers: Buffer, length: number): Buffer {
     const writer = new FieldWriter(MARKED_BYTES).raw(answers.subarray(0, COUNTER_BYTES)).u32(MARK);
-    return writer.hex(this.#self, NODE_ID_BYTES).u64(id).u64(length).finish();
+    return writer.hex(this.self, NODE_ID_BYTES).u64(id).u64(length).finish();
   }
 
   /** Some bytes of a kept answer. None: it is not there any more. */
@@ -97,19 +97,28 @@ export function comeLater(answers: Buffer): boolean {
 }
 
 /** Fetches the answers that `peer` keeps, and polls while they are not ready. Undefined: they, or the peer, are gone. */
-export async function fetchAnswers(mark: Buffer, peer: Peer, timers: Timers): Promise<Buffer | undefined> {
+export async function fetchAnswers(
+  mark: Buffer,
+  peer: Peer,
+  node: Pick<QuorumDependencies, 'leads' | 'world'>,
+): Promise<Buffer | undefined> {
   const reader = new FieldReader(mark, COUNTER_BYTES + 4 + NODE_ID_BYTES);
   const [id, length] = [reader.u64(), reader.u64()];
   const isSlow = length === 0;
   const pieces: Buffer[] = [];
   let from = 0;
   let pauseMs = POLL_MS_MIN;
-  while (!isSlow || peer.reachable()) {
-    const piece = await ask(peer, QUERY_KIND.collection, encode(REST_QUERY, { kind: 'rest', id, from }));
+  while (!isSlow || peer.reachable() || node.leads.via(peer.id) !== undefined) {
+    const piece = await askAnyway(
+      node.leads,
+      peer,
+      QUERY_KIND.collection,
+      encode(REST_QUERY, { kind: 'rest', id, from }),
+    );
     if (piece === 'timeout' && isSlow) continue;
     if (typeof piece === 'string' || (piece.length === 0 && (from === 0 || !isSlow))) return undefined;
     if (from === 0 && piece.equals(NOT_YET)) {
-      await sleep(timers, pauseMs);
+      await sleep(node.world.timers, pauseMs);
       pauseMs = Math.min(RESEND_MS, 2 * pauseMs);
       continue;
     }

@@ -7,17 +7,13 @@ import { requestBytes } from '../collections/key-command.js';
 import { forwardThrough } from '../quorum/eligibility/relay.js';
 import { isLeader } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
-import type { Change } from '../updates/change.js';
 import { FieldWriter } from '../wire/byte-fields.js';
 import { encodeStamp } from '../wire/forward-stamp.js';
 import type { Peer } from '../wire/peer.js';
-import type { ClientCommand } from './commands-request.js';
-import { CommandsRequest } from './commands-request.js';
+import { type ClientCommand, CommandsRequest } from './commands-request.js';
 import type { RoutingDependencies } from './dependencies.js';
-import type { ForwardedReply } from './forwarded.js';
 import { appendRequest, changeBytes, encodeRequest } from './forwarded.js';
-import type { Carrier } from './leader-request.js';
-import { type LeaderRequest, UpdateRequest } from './leader-request.js';
+import type { Carrier, LeaderRequest } from './leader-request.js';
 import { FRAME_BYTES_FULL, FRAME_REQUESTS_MAX, REQUESTS_IN_FLIGHT_MAX } from './limits.js';
 
 /** Starts the queue names of reads. No address name has such a character. */
@@ -40,21 +36,13 @@ interface Frame {
 }
 
 export class RequestBatcher implements Carrier {
-  readonly node: RoutingDependencies;
   readonly #queues = new Map<string, CommandQueue>();
   /** What is sent at the end of this tick. */
   #due: CommandQueue[] = [];
   #frames: Frame[] = [];
   #isFlushDue = false;
 
-  constructor(node: RoutingDependencies) {
-    this.node = node;
-  }
-
-  /** Requests that are in flight together may run in any order. */
-  update(address: Address, change: Change, done: (reply: ForwardedReply) => void): void {
-    new UpdateRequest(this, address, change, done).start();
-  }
+  constructor(readonly node: RoutingDependencies) {}
 
   /** The commands run in order. `isShared`: it is one read, whose answer other clients may get too. */
   commands(address: Address, commands: readonly ClientCommand[], isShared: boolean): void {

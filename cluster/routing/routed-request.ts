@@ -1,32 +1,33 @@
 import type { CallFault } from '../background/peer-calls.js';
 import type { Failure } from '../failure.js';
-import { noQuorum } from '../quorum/key-placement.js';
+import { mayBeReaped } from '../quorum/fallbacks.js';
+import { noQuorum, placementOf } from '../quorum/key-placement.js';
 import { isNothingDone, mayHaveWritten, moreTelling } from '../quorum/outcome.js';
+import { BUFFER } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
-import { highestCounter } from '../version/encoded.js';
+import { highestCounter, objectLength } from '../version/encoded.js';
 import { MalformedFields } from '../wire/byte-fields.js';
 import { mayBeginForMs } from '../wire/forward-stamp.js';
+import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { Peer, QueryHandler } from '../wire/peer.js';
 import type { RoutingDependencies } from './dependencies.js';
-import type { ForwardedReply } from './forwarded.js';
-import { bareReply, decodeReply } from './forwarded.js';
+import { bareReply, decodeReply, type ForwardedReply } from './forwarded.js';
 import { RUNS_MAX } from './limits.js';
 
 export abstract class RoutedRequest implements QueryHandler {
-  readonly address: Address;
   /** When it was last sent (monotonic), and for how long after that it may start. */
   sentUs = 0;
   protected withinMs: number;
-  protected readonly node: RoutingDependencies;
   /** How many nodes may have run it, and the most informative of their failures. */
   protected runs = 0;
   protected failure: Failure | undefined;
   /** The bytes with which it counts among the writes in flight; -1 while it does not. */
   #countedBytes = -1;
 
-  constructor(node: RoutingDependencies, address: Address) {
-    this.node = node;
-    this.address = address;
+  constructor(
+    protected readonly node: RoutingDependencies,
+    readonly address: Address,
+  ) {
     this.withinMs = node.forwarding.withinMs;
   }
 
@@ -97,6 +98,22 @@ export abstract class RoutedRequest implements QueryHandler {
   /** If an earlier run may have taken effect, a last run without effect does not prove that nothing was written. */
   protected fail(last = this.failure ?? noQuorum(this.node.quorum, this.address, this.onlyReads)): void {
     this.#end(bareReply(this.again ? this.failure : last));
+  }
+
+  /**
+   * Sends what this node has taken in place of primaries to a coordinator, before an operation and on the same link.
+   * So a client that wrote here while no primary could be reached finds its write there.
+   */
+  protected sendAhead(peer: Peer): void {
+    const { address } = this;
+    const { quorum } = this.node;
+    const { n, written, ownPlace } = placementOf(quorum, address);
+    if (ownPlace < n) return;
+    // If this node holds the key only because the partition moves, the primaries have received it too.
+    if (ownPlace < written && !quorum.hints.isHinted(address)) return;
+    const held = quorum.replica.peek(address);
+    if (held === undefined || held === null || mayBeReaped(quorum, held)) return;
+    peer.put(IGNORE_RESULT, address, BUFFER, held, objectLength(held));
   }
 
   protected countInFlight(bytes: number): void {

@@ -18,8 +18,7 @@ import { LARGE } from '../version/kinds.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
 import { commandsOf, encodeAnswers } from './command-list.js';
 import type { RoutingDependencies } from './dependencies.js';
-import type { ForwardedReply, GetOrPut, Modification } from './forwarded.js';
-import { bareReply } from './forwarded.js';
+import { bareReply, type ForwardedReply, type GetOrPut, type Modification } from './forwarded.js';
 import { ANSWERS_MEMORY_BYTES } from './limits.js';
 import { NO_ROOM_FOR_ANSWERS } from './long-answers.js';
 

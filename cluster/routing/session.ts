@@ -23,23 +23,21 @@ import type {
   WriteDone,
 } from '../executor/keys.js';
 import { TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from '../executor/limits.js';
-import type { WantedKey } from '../executor/locked-key.js';
-import { eachOnce } from '../executor/locked-key.js';
+import { eachOnce, type WantedKey } from '../executor/locked-key.js';
 import type { StrictKeys } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { GetOperation, type ReadDone, readAlone } from '../quorum/get.js';
 import { GetsTogether } from '../quorum/get-together.js';
 import { isPrimary, leaderOf, placementOf } from '../quorum/key-placement.js';
-import { SharedOutcome } from '../quorum/outcome.js';
+import { afterAll } from '../quorum/outcome.js';
 import { putAlone } from '../quorum/put-alone.js';
 import { replicate, replicateLoaded, replicateSeparately } from '../quorum/replicate.js';
 import type { Policy, ReplicateDone, RowPut } from '../quorum/row-put.js';
 import { Address } from '../ring/address.js';
 import type { Change } from '../updates/change.js';
 import type { ObjectBytes } from '../version/codec.js';
-import type { Written } from '../version/encoded.js';
-import { newestKind } from '../version/encoded.js';
+import { newestKind, type Written } from '../version/encoded.js';
 import { LARGE } from '../version/kinds.js';
 import type { VersionVector } from '../version/object.js';
 import type { KeysExpected } from '../wire/messages.js';
@@ -47,10 +45,10 @@ import { ClientChanges } from './client-changes.js';
 import { type ClientOrder, heldKey, heldKeys, ReadUnderWay } from './client-order.js';
 import type { RoutingDependencies } from './dependencies.js';
 import { ForwardOperation } from './forward.js';
-import type { ForwardedReply, GetOrPut } from './forwarded.js';
+import type { GetOrPut } from './forwarded.js';
 import { LastWrites } from './last-writes.js';
 import type { RequestBatcher } from './request-batcher.js';
-import { StrictLine } from './strict-line.js';
+import { type Done, StrictLine } from './strict-line.js';
 
 export interface SessionDependencies extends RoutingDependencies {
   readonly batcher: RequestBatcher;
@@ -60,7 +58,6 @@ export interface SessionDependencies extends RoutingDependencies {
 
 export class Session implements Keys, JobClient {
   uncommittedJobs = 0;
-  readonly #routing: SessionDependencies;
   readonly #node: QuorumDependencies;
   readonly #changes: ClientChanges;
   readonly #order: ClientOrder<unknown>;
@@ -72,8 +69,7 @@ export class Session implements Keys, JobClient {
     elsewhere: (rows, storeFailure, done) => this.#putElsewhere(rows, storeFailure, done),
   };
 
-  constructor(routing: SessionDependencies) {
-    this.#routing = routing;
+  constructor(private readonly routing: SessionDependencies) {
     this.#node = routing.quorum;
     this.#changes = new ClientChanges(routing.batcher);
     this.#order = this.#changes.order;
@@ -111,7 +107,7 @@ export class Session implements Keys, JobClient {
 
   /** The stored database that clients mean by `number` now. All operations use stored databases. */
   storedDatabase(number: number): number {
-    return this.#routing.databases.stored(number);
+    return this.routing.databases.stored(number);
   }
 
   /** The address of a key, whose bytes these are, in a stored database. */
@@ -152,7 +148,7 @@ export class Session implements Keys, JobClient {
       new GetOperation(this.#node, address, reading, endReading, keyspace, placement).start();
       return;
     }
-    this.#forwardGet(address, state, done);
+    this.#forward({ kind: 'get', address }, state, done);
   }
 
   /** Reads several keys. Each other replica is asked once for all keys that it shall read (`get-together.ts`). */
@@ -174,12 +170,12 @@ export class Session implements Keys, JobClient {
   }
 
   #isStrict(address: Address): boolean {
-    const { strict } = this.#routing;
+    const { strict } = this.routing;
     return strict.isOn && strict.covers(address);
   }
 
   get #strict(): StrictLine {
-    this.#strictLine ??= new StrictLine(this.#routing.strict, (wanted, run, done) =>
+    this.#strictLine ??= new StrictLine(this.routing.strict, (wanted, run, done) =>
       this.#transact(wanted, run, done, true, true),
     );
     return this.#strictLine;
@@ -190,11 +186,9 @@ export class Session implements Keys, JobClient {
   #getWaits<T>(address: Address, state: T, done: ReadDone<T>): boolean {
     const again = (): void => this.get(address, state, done);
     // The replica does not have this client's writes in the tick's batch yet.
-    return this.#order.waits(address, again) || (this.uncommittedJobs > 0 && this.#waitsForLock(address, again));
-  }
-
-  #forwardGet<T>(address: Address, state: T, done: ReadDone<T>): void {
-    this.#forward({ kind: 'get', address }, (reply) => done(state, reply.failure, reply.object));
+    return (
+      this.#order.waits(heldKey(address), again) || (this.uncommittedJobs > 0 && this.#waitsForLock(address, again))
+    );
   }
 
   /**
@@ -207,8 +201,8 @@ export class Session implements Keys, JobClient {
       this.#strict.put(address, context, written, state, done);
       return;
     }
-    const mayWait = !this.#order.isEmpty || this.#order.hasReads || !this.#routing.table.isEmpty;
-    if (mayWait && this.#putWaits(address, context, written, state, done)) return;
+    const mayWait = !this.#order.isIdle || !this.routing.table.isEmpty;
+    if (mayWait && this.#putWaits({ address, context, written }, state, done)) return;
     const keyspace = this.#node.keyspaces.ofRow(address);
     const placement = this.#node.routes.placement(address.partition, keyspace.n);
     if (placement.isPrimary) {
@@ -221,7 +215,7 @@ export class Session implements Keys, JobClient {
       }
       this.#putHere({ address, context, written: [written] }, state, done);
     } else {
-      this.#forwardPut(address, context, written, state, done);
+      this.#forwardPut({ address, context, written }, state, done);
     }
   }
 
@@ -229,37 +223,24 @@ export class Session implements Keys, JobClient {
     replicate(this.#node, [row], this.#policy, (failure, objects) => done(state, failure, objects[0]));
   }
 
-  #putWaits<T>(
-    address: Address,
-    context: VersionVector | undefined,
-    written: Written,
-    state: T,
-    done: WriteDone<T>,
-  ): boolean {
+  #putWaits<T>({ address, context, written }: ClientPut, state: T, done: WriteDone<T>): boolean {
     const again = (): void => this.put(address, context, written, state, done);
-    return this.#order.waitsToWrite(address, again) || this.#waitsForLock(address, again);
+    return this.#order.waitsToWrite(heldKey(address), again) || this.#waitsForLock(address, again);
   }
 
   /** Whether a batch has locked the key at this node. The session's later operations on the key wait too. */
   #waitsForLock(address: Address, again: () => void): boolean {
-    const isHeld = this.#routing.table.waits(address, () => {
-      this.#order.holdWith(address, again);
-      this.#order.release(address);
+    const isHeld = this.routing.table.waits(address, () => {
+      this.#order.holdWith(heldKey(address), again);
+      this.#order.release(heldKey(address));
     });
-    if (isHeld) this.#order.hold(address);
+    if (isHeld) this.#order.hold(heldKey(address));
     return isHeld;
   }
 
-  #forwardPut<T>(
-    address: Address,
-    context: VersionVector | undefined,
-    written: Written,
-    state: T,
-    done: WriteDone<T>,
-  ): void {
+  #forwardPut<T>({ address, context, written }: ClientPut, state: T, done: WriteDone<T>, storeFailure?: Failure): void {
     const asked = this.#node.hybridClock.next();
-    const request: GetOrPut = { kind: 'put', address, context, written, asked };
-    this.#forward(request, (reply) => done(state, reply.failure, reply.object));
+    this.#forward({ kind: 'put', address, context, written, asked }, state, done, storeFailure);
   }
 
   /**
@@ -276,34 +257,30 @@ export class Session implements Keys, JobClient {
       ahead.expectRow(address);
     }
     ahead.fetch();
-    const isFree = here.length === rows.length && this.#order.isEmpty && !this.#order.hasReads;
+    const isFree = here.length === rows.length && this.#order.isIdle;
     if (isFree && !this.#areTaken(rows) && replicateLoaded(this.#node, here, this.#policy, done)) return;
     void this.#putInTurn(rows, here, done);
   }
 
   /** Whether a transaction has one of the keys. */
   #areTaken(rows: readonly ClientPut[]): boolean {
-    const { table } = this.#routing;
+    const { table } = this.routing;
     return !table.isEmpty && rows.some(({ address }) => table.isLocked(address.name));
   }
 
   /** `here`: those rows of which this node is a primary. */
   async #putInTurn(rows: readonly ClientPut[], here: readonly RowPut[], done: PutsDone): Promise<void> {
-    const addresses = new Map(rows.map(({ address }) => [heldKey(address), address]));
-    await this.#order.holdAll([...addresses.keys()]);
+    const held = new Set(rows.map(({ address }) => heldKey(address)));
+    await this.#order.holdAll([...held]);
     // While a transaction has one of the keys, each row waits for its own turn.
     const together = this.#areTaken(rows) ? [] : here;
     const ours = new Set(together.map(({ address }) => address));
     const apart = rows.filter(({ address }) => !ours.has(address));
-    const outcome = new SharedOutcome();
-    let missing = apart.length + (together.length > 0 ? 1 : 0);
-    const ended = (failure: Failure | undefined): void => {
-      outcome.add(failure);
-      if (--missing > 0) return;
-      done(outcome.failure);
-      for (const address of addresses.values()) this.#order.release(address);
-    };
-    const within = new Session(this.#routing);
+    const ended = afterAll(apart.length + (together.length > 0 ? 1 : 0), (failure) => {
+      done(failure);
+      for (const key of held) this.#order.release(key);
+    });
+    const within = new Session(this.routing);
     for (const { address, context, written } of apart) {
       within.put(address, context, written, undefined, (_state, failure) => ended(failure));
     }
@@ -324,7 +301,7 @@ export class Session implements Keys, JobClient {
   }
 
   isOpen(address: Address): boolean {
-    if (this.uncommittedJobs > 0 && this.#routing.executor.hasDecoded(address)) return true;
+    if (this.uncommittedJobs > 0 && this.routing.executor.hasDecoded(address)) return true;
     const local = this.#node.replica.peek(address);
     return local !== undefined && local !== null && newestKind(local) === LARGE;
   }
@@ -344,9 +321,7 @@ export class Session implements Keys, JobClient {
   /** Whether this node is the key's only replica, and no earlier request of the client on the key waits. */
   #mayRunNow(address: Address): boolean {
     const order = this.#order;
-    return (
-      placementOf(this.#node, address).written === 1 && ((order.isEmpty && !order.hasReads) || order.isFree(address))
-    );
+    return placementOf(this.#node, address).written === 1 && (order.isIdle || order.isWritable(heldKey(address)));
   }
 
   #commandRunsNow(address: Address, request: CommandRequest, done: CommandDone): boolean {
@@ -356,30 +331,19 @@ export class Session implements Keys, JobClient {
 
   #runsNow(job: Job, address: Address): boolean {
     job.client = this;
-    return this.#routing.executor.runNow(job, address) === 'run';
+    return this.routing.executor.runNow(job, address) === 'run';
   }
 
   /** The keys of a turn stand behind earlier operations of this session, and hold back its later ones. */
-  transact(
-    wanted: readonly WantedKey[],
-    run: RunWithin,
-    done: (failure: Failure | undefined) => void,
-    mayNeedMore = false,
-  ): void {
+  transact(wanted: readonly WantedKey[], run: RunWithin, done: Done, mayNeedMore = false): void {
     for (const { address } of wanted) this.#lastWrites.note(address);
     const isStrict = wanted.some(({ address, isGuess }) => isGuess !== true && this.#isStrict(address));
     if (isStrict) this.#strict.transact(wanted, run, done);
     else this.#transact(wanted, run, done, mayNeedMore, false);
   }
 
-  #transact(
-    wanted: readonly WantedKey[],
-    run: RunWithin,
-    done: (failure: Failure | undefined) => void,
-    mayNeedMore: boolean,
-    isStrict: boolean,
-  ): void {
-    const { executor } = this.#routing;
+  #transact(wanted: readonly WantedKey[], run: RunWithin, done: Done, mayNeedMore: boolean, isStrict: boolean): void {
+    const { executor } = this.routing;
     const order = this.#order;
     let release: (() => void) | undefined;
     const job = new ProgramJob(wanted, run, this.#unlocked, (failure) => {
@@ -389,7 +353,7 @@ export class Session implements Keys, JobClient {
     job.client = this;
     job.mayNeedMore = mayNeedMore;
     job.isStrict = isStrict;
-    const isFree = (order.isEmpty && !order.hasReads) || order.placeAfter(heldKeys(wanted, mayNeedMore)) === 'anywhere';
+    const isFree = order.isIdle || order.placeAfter(heldKeys(wanted, mayNeedMore)) === 'anywhere';
     const mayRunNow = !isStrict && wanted.length <= TICK_ATOMIC_WRITES_MAX;
     const ran = isFree && mayRunNow ? executor.runNow(job, wanted[0]?.address) : 'no';
     if (ran === 'run') return;
@@ -423,7 +387,7 @@ export class Session implements Keys, JobClient {
     });
   }
 
-  readonly #unlocked = (): Keys => new Session(this.#routing);
+  readonly #unlocked = (): Keys => new Session(this.routing);
 
   /** Whether puts of this session may wait for the key to be loaded. They must be sent before another node gives the key to a transaction. */
   #mayWaitUnsent(address: Address): boolean {
@@ -448,21 +412,19 @@ export class Session implements Keys, JobClient {
       return;
     }
     const { address, context, written } = rows[0];
-    if (this.#order.waits(address, () => this.#putElsewhere(rows, storeFailure, done))) return;
-    const asked = this.#node.hybridClock.next();
-    const request: GetOrPut = { kind: 'put', address, context, written: written[0], asked };
-    this.#forward(request, ({ failure, object }) => done(failure, object ? [object] : []), storeFailure);
+    if (this.#order.waits(heldKey(address), () => this.#putElsewhere(rows, storeFailure, done))) return;
+    const ended: WriteDone<undefined> = (_state, failure, object) => done(failure, object ? [object] : []);
+    this.#forwardPut({ address, context, written: written[0] }, undefined, ended, storeFailure);
   }
 
   /** `storeFailure`: why this node can't coordinate, although it should. */
-  #forward(request: GetOrPut, done: (reply: ForwardedReply) => void, storeFailure?: Failure): void {
-    const { address } = request;
-    this.#order.hold(address);
-    const answered = (reply: ForwardedReply): void => {
-      done(reply);
-      this.#order.release(address);
-    };
-    const operation = new ForwardOperation(this.#routing, request, answered);
+  #forward<T>(request: GetOrPut, state: T, done: ReadDone<T>, storeFailure?: Failure): void {
+    const held = heldKey(request.address);
+    this.#order.hold(held);
+    const operation = new ForwardOperation(this.routing, request, ({ failure, object }) => {
+      done(state, failure, object);
+      this.#order.release(held);
+    });
     if (storeFailure === undefined) operation.start();
     else operation.startElsewhere(storeFailure);
   }

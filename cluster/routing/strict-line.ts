@@ -5,8 +5,7 @@
 
 import type { CommandRequest } from '../collections/key-command.js';
 import type { CommandDone, Keys, ModifyDone, RunWithin, WriteDone } from '../executor/keys.js';
-import type { WantedKey } from '../executor/locked-key.js';
-import { LEADER_GONE } from '../executor/locked-key.js';
+import { LEADER_GONE, type WantedKey } from '../executor/locked-key.js';
 import type { StrictKeys } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
@@ -18,7 +17,7 @@ import type { VersionVector } from '../version/object.js';
 
 const NO_LEAD: Failure = { code: 'Unavailable', reason: 'no node that has a majority leads the key' };
 
-type Done = (failure: Failure | undefined) => void;
+export type Done = (failure: Failure | undefined) => void;
 /** Begins a transaction behind all earlier ones of the client. */
 type Begin = (wanted: readonly WantedKey[], run: RunWithin, done: Done) => void;
 

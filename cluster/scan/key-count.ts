@@ -46,26 +46,23 @@ export function answerKeyCount(replica: Replica): AnswerQuery {
 }
 
 class KeyCount {
-  readonly #node: QuorumDependencies;
-  readonly #db: number;
-  readonly #done: (count: number, missing: number) => void;
   readonly #failed: Target[] = [];
   #count = 0;
   #missing = 0;
   #outstanding = 0;
 
-  constructor(node: QuorumDependencies, db: number, done: (count: number, missing: number) => void) {
-    this.#node = node;
-    this.#db = db;
-    this.#done = done;
-  }
+  constructor(
+    private readonly node: QuorumDependencies,
+    private readonly db: number,
+    private readonly done: (count: number, missing: number) => void,
+  ) {}
 
   ask(partitions: readonly Partition[]): void {
     const byTarget = new Map<Target, Partition[]>();
     // A primary for the least N is also one for every other N.
-    const [leastN = 1] = this.#node.keyspaces.ns;
+    const [leastN = 1] = this.node.keyspaces.ns;
     for (const partition of partitions) {
-      const { targets } = this.#node.routes.placement(partition, leastN);
+      const { targets } = this.node.routes.placement(partition, leastN);
       const target = targets.find((candidate) => isReachable(candidate) && !this.#failed.includes(candidate));
       if (target === undefined) this.#missing++;
       else addTo(byTarget, target, partition);
@@ -77,7 +74,7 @@ class KeyCount {
 
   #askOne(target: Target, partitions: readonly Partition[]): void {
     if (target.peer === undefined) {
-      this.#count += this.#node.replica.counts.live(this.#db, partitions);
+      this.#count += this.node.replica.counts.live(this.db, partitions);
       return;
     }
     this.#outstanding++;
@@ -93,12 +90,12 @@ class KeyCount {
         this.#settle();
       },
     };
-    target.peer.query(handler, question(this.#db, partitions, this.#node.routes.partitionCount));
+    target.peer.query(handler, question(this.db, partitions, this.node.routes.partitionCount));
   }
 
   #settle(): void {
     this.#outstanding--;
-    if (this.#outstanding === 0) this.#done(this.#count, this.#missing);
+    if (this.#outstanding === 0) this.done(this.#count, this.#missing);
   }
 }
 

@@ -22,29 +22,26 @@ export interface HashedKey {
 
 /** Takes keys in any order, and keeps those that are next behind `after`: so many, or of so many bytes, and all with the last hash. */
 export class WindowBuilder {
-  readonly #after: number;
-  readonly #keysMax: number;
-  readonly #bytesMax: number;
   #upTo = HASH_MAX;
   #rows: HashedKey[] = [];
   #bytes = 0;
 
-  constructor(after: number, keysMax: number, bytesMax: number) {
-    this.#after = after;
-    this.#keysMax = keysMax;
-    this.#bytesMax = bytesMax;
-  }
+  constructor(
+    private readonly after: number,
+    private readonly keysMax: number,
+    private readonly bytesMax: number,
+  ) {}
 
   add(hash: number, key: string): void {
-    if (hash <= this.#after || hash > this.#upTo) return;
+    if (hash <= this.after || hash > this.#upTo) return;
     this.#rows.push({ hash, key });
     this.#bytes += key.length;
-    if (this.#rows.length > SLACK * this.#keysMax || this.#bytes > SLACK * this.#bytesMax) this.#cut();
+    if (this.#rows.length > SLACK * this.keysMax || this.#bytes > SLACK * this.bytesMax) this.#cut();
   }
 
   finish(): KeyWindow {
     this.#cut();
-    return new KeyWindow({ after: this.#after, upTo: this.#upTo }, this.#rows, this.#bytes);
+    return new KeyWindow({ after: this.after, upTo: this.#upTo }, this.#rows, this.#bytes);
   }
 
   #cut(): void {
@@ -52,14 +49,14 @@ export class WindowBuilder {
     this.#bytes = 0;
     let end = 0;
     for (const [index, { hash, key }] of this.#rows.entries()) {
-      const isFull = index >= this.#keysMax || this.#bytes >= this.#bytesMax;
+      const isFull = index >= this.keysMax || this.#bytes >= this.bytesMax;
       if (isFull && hash !== this.#rows[index - 1]?.hash) break;
       this.#bytes += key.length;
       end = index + 1;
     }
     if (end === this.#rows.length) return;
     this.#rows.length = end;
-    this.#upTo = this.#rows[end - 1]?.hash ?? this.#after;
+    this.#upTo = this.#rows[end - 1]?.hash ?? this.after;
   }
 }
 

@@ -40,17 +40,15 @@ const ALL: IsWalked = () => true;
 const FRUITLESS: Failure = { code: 'Overloaded', reason: 'the nodes are still putting their keys in order' };
 
 export class KeyspaceWalk {
-  readonly #node: ReadDependencies;
-  readonly #answers: ScanAnswers;
   readonly #classes: readonly VoterClass[];
-  readonly #session: Session;
   readonly #turns: WalkTurns;
 
-  constructor(node: ReadDependencies, answers: ScanAnswers, session: Session) {
-    this.#node = node;
-    this.#answers = answers;
+  constructor(
+    private readonly node: ReadDependencies,
+    private readonly answers: ScanAnswers,
+    private readonly session: Session,
+  ) {
     this.#classes = voterClasses(node.keyspaces);
-    this.#session = session;
     this.#turns = new WalkTurns(node.world.timers);
   }
 
@@ -66,7 +64,7 @@ export class KeyspaceWalk {
     const keys: string[] = [];
     const lookedMax = Math.max(LOOKED_MIN, count * LOOKED_A_KEY_MAX);
     const live = this.#liveAPartition(db);
-    const following: Following = (next) => beginningFrom(next, this.#node.routes.partitionCount, isWalked);
+    const following: Following = (next) => beginningFrom(next, this.node.routes.partitionCount, isWalked);
     let place = isWalked(from.partition) ? from : following(from.partition + 1);
     let wave = Math.floor(count / live);
     // Whole partitions, or no more than the step gives.
@@ -95,8 +93,8 @@ export class KeyspaceWalk {
 
   /** A few consecutive keys from a random place, or all keys if there are not more. Never rejects. */
   async someKeys(db: number): Promise<readonly string[] | Failure> {
-    const { random } = this.#node.world;
-    const partition = random.below(this.#node.routes.partitionCount) as Partition;
+    const { random } = this.node.world;
+    const partition = random.below(this.node.routes.partitionCount) as Partition;
     const start = { partition, after: random.below(HASH_MAX) };
     const keys = new Set<string>();
     for (const from of [start, FIRST_PLACE]) {
@@ -118,7 +116,7 @@ export class KeyspaceWalk {
     wanted: number,
     following: Following,
   ): Promise<TakenWave | Failure> {
-    const outcomes = await askWave(this.#node, this.#answers, this.#classes, { db, rows, places });
+    const outcomes = await askWave(this.node, this.answers, this.#classes, { db, rows, places });
     const taken = new TakenWave(following, places);
     for (const [at, outcome] of outcomes.entries()) {
       // The earlier keys are valid in any case. If the failure lasts, the next step will report it.
@@ -151,9 +149,9 @@ export class KeyspaceWalk {
   }
 
   #isThere(address: Address): Promise<boolean | Failure> {
-    const { keyspaces, world } = this.#node;
+    const { keyspaces, world } = this.node;
     return new Promise((resolve) => {
-      this.#session.get(address, undefined, (_state, failure, object) => {
+      this.session.get(address, undefined, (_state, failure, object) => {
         if (failure !== undefined) resolve(failure);
         else resolve(object !== undefined && isShown(keyspaces, address.key, object, world.clock.nowMs()));
       });
@@ -162,7 +160,7 @@ export class KeyspaceWalk {
 
   /** The approximate number of the database's keys in a partition, from this node's own partitions. */
   #liveAPartition(db: number): number {
-    const { keyspaces, replica, routes } = this.#node;
+    const { keyspaces, replica, routes } = this.node;
     const own = routes.own(keyspaces.ns[0] ?? 1);
     return Math.max(1, replica.counts.live(db, own)) / Math.max(1, own.length);
   }
@@ -185,18 +183,17 @@ class TakenWave {
   looked = 0;
   partitions = 0;
   isFruitless = false;
-  readonly #following: Following;
-  readonly #places: readonly ScanPlace[];
 
-  constructor(following: Following, places: readonly ScanPlace[]) {
-    this.#following = following;
-    this.#places = places;
+  constructor(
+    private readonly following: Following,
+    private readonly places: readonly ScanPlace[],
+  ) {
     this.next = places[0];
   }
 
   /** Takes the next page, of which the keys `sure` exist. Returns whether to take another one. */
   take(page: MergedPage, sure: { readonly keys: readonly MergedKey[] }, wanted: number): boolean {
-    const place = this.#places[this.partitions];
+    const place = this.places[this.partitions];
     if (place === undefined) return false;
     if (page.upTo === place.after) {
       this.isFruitless = this.partitions === 0;
@@ -218,7 +215,7 @@ class TakenWave {
       return false;
     }
     this.partitions++;
-    this.next = this.#following(place.partition + 1);
+    this.next = this.following(place.partition + 1);
     return this.keys.length < wanted;
   }
 }

@@ -11,9 +11,6 @@ import type { Partition } from '../ring/slots.js';
 import { LED_LOOK_MS, LED_MEMORY_US, UNREACHED_US } from './limits.js';
 
 export class Leadership implements BackgroundTask {
-  readonly #world: Pick<World, 'clock' | 'timers'>;
-  readonly #routes: Routes;
-  readonly #n: number;
   readonly #startedUs: number;
   /** Other nodes that were reached since the start. */
   readonly #reached = new Set<Target['id']>();
@@ -22,16 +19,17 @@ export class Leadership implements BackgroundTask {
   #timer: Timer | undefined;
 
   /** `n`: of the default keyspace, as `CLUSTER SLOTS` shows it. */
-  constructor(world: Pick<World, 'clock' | 'timers'>, routes: Routes, n: number) {
-    this.#world = world;
-    this.#routes = routes;
-    this.#n = n;
+  constructor(
+    private readonly world: Pick<World, 'clock' | 'timers'>,
+    private readonly routes: Routes,
+    private readonly n: number,
+  ) {
     this.#startedUs = world.clock.monotonicUs();
     this.#ledUs = new Float64Array(routes.partitionCount).fill(Number.NEGATIVE_INFINITY);
   }
 
   start(): void {
-    this.#timer = this.#world.timers.every(LED_LOOK_MS, () => this.#look());
+    this.#timer = this.world.timers.every(LED_LOOK_MS, () => this.#look());
   }
 
   stop(): Promise<void> {
@@ -41,7 +39,7 @@ export class Leadership implements BackgroundTask {
 
   /** Whether this node coordinates the partition: it is the first reachable one of those that serve it. */
   leads(partition: Partition): boolean {
-    const { targets } = this.#routes.placement(partition, this.#n);
+    const { targets } = this.routes.placement(partition, this.n);
     const first = firstReachable(targets, targets.length);
     return first !== undefined && first.peer === undefined;
   }
@@ -51,19 +49,19 @@ export class Leadership implements BackgroundTask {
    * scanned yet to one that already is, its keys would be missed.
    */
   ledOfLate(partition: Partition): boolean {
-    const sinceUs = this.#world.clock.monotonicUs() - (this.#ledUs[partition] ?? Number.NEGATIVE_INFINITY);
+    const sinceUs = this.world.clock.monotonicUs() - (this.#ledUs[partition] ?? Number.NEGATIVE_INFINITY);
     return sinceUs < LED_MEMORY_US || this.leads(partition);
   }
 
   led(): readonly Partition[] {
-    const all = Array.from({ length: this.#routes.partitionCount }, (_, partition) => partition as Partition);
+    const all = Array.from({ length: this.routes.partitionCount }, (_, partition) => partition as Partition);
     return all.filter((partition) => this.leads(partition));
   }
 
   #look(): void {
-    const nowUs = this.#world.clock.monotonicUs();
-    for (const partition of this.#routes.own(this.#n)) {
-      const { targets, ownPlace } = this.#routes.placement(partition, this.#n);
+    const nowUs = this.world.clock.monotonicUs();
+    for (const partition of this.routes.own(this.n)) {
+      const { targets, ownPlace } = this.routes.placement(partition, this.n);
       const before = targets.slice(0, ownPlace);
       for (const target of before) if (isReachable(target)) this.#reached.add(target.id);
       if (before.some(isReachable)) continue;

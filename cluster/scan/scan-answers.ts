@@ -18,29 +18,17 @@ const ROW_BYTES = 13;
 const NOTHING = Buffer.alloc(0);
 
 export class ScanAnswers {
-  readonly #world: Pick<World, 'clock' | 'timers'>;
-  readonly #replica: Replica;
-  readonly #keyspaces: Keyspaces;
-  readonly #partitionCount: number;
-  readonly #windows: KeyWindows;
-
   constructor(
-    world: Pick<World, 'clock' | 'timers'>,
-    replica: Replica,
-    keyspaces: Keyspaces,
-    partitionCount: number,
-    windows: KeyWindows,
-  ) {
-    this.#world = world;
-    this.#replica = replica;
-    this.#keyspaces = keyspaces;
-    this.#partitionCount = partitionCount;
-    this.#windows = windows;
-  }
+    private readonly world: Pick<World, 'clock' | 'timers'>,
+    private readonly replica: Replica,
+    private readonly keyspaces: Keyspaces,
+    private readonly partitionCount: number,
+    private readonly windows: KeyWindows,
+  ) {}
 
   /** Answers `QUERY_KIND.scan`. */
   readonly answer: AnswerQuery = (_from, body, answer) => {
-    const question = decodeScanQuestion(body, this.#partitionCount);
+    const question = decodeScanQuestion(body, this.partitionCount);
     if (question === undefined) answer(NOTHING);
     else void this.pages(question).then((pages) => answer(encodeScanAnswer(pages)));
   };
@@ -51,18 +39,18 @@ export class ScanAnswers {
     let deadline: Deadline | undefined;
     let bytesLeft = ANSWER_BYTES;
     for (const place of places) {
-      if (!this.#replica.serves(place.partition)) {
+      if (!this.replica.serves(place.partition)) {
         pages.push(undefined);
         continue;
       }
-      if (this.#replica.counts.hasNone(db, place.partition)) {
+      if (this.replica.counts.hasNone(db, place.partition)) {
         pages.push({ rows: [], upTo: HASH_MAX });
         continue;
       }
-      let window: KeyWindow | 'late' | undefined = bytesLeft > 0 ? this.#windows.find(db, place) : 'late';
+      let window: KeyWindow | 'late' | undefined = bytesLeft > 0 ? this.windows.find(db, place) : 'late';
       if (window === undefined) {
-        deadline ??= new Deadline(this.#world.timers);
-        window = await Promise.race([this.#windows.make(db, place), deadline.passed]);
+        deadline ??= new Deadline(this.world.timers);
+        window = await Promise.race([this.windows.make(db, place), deadline.passed]);
         // A node that must ask again should not do so at once.
         if (window === 'late') await deadline.passed;
       }
@@ -109,18 +97,18 @@ export class ScanAnswers {
     keys: readonly HashedKey[],
     window: KeyWindow,
   ): Promise<(ScanRow | undefined)[] | undefined> {
-    const nowMs = this.#world.clock.nowMs();
+    const nowMs = this.world.clock.nowMs();
     return new Promise((resolve) => {
       const rows: (ScanRow | undefined)[] = [];
       let missing = keys.length;
       let hasFailed = false;
       for (const [index, { hash, key }] of keys.entries()) {
-        this.#replica.glance(new Address(partition, db, key), {
+        this.replica.glance(new Address(partition, db, key), {
           loaded: (failure, object) => {
             hasFailed ||= failure !== undefined;
             const isGone = object === undefined || !isLiveRecord(object);
             if (isGone && failure === undefined) window.leave(key);
-            if (!isGone) rows[index] = { hash, key, isLive: isShown(this.#keyspaces, key, object, nowMs) };
+            if (!isGone) rows[index] = { hash, key, isLive: isShown(this.keyspaces, key, object, nowMs) };
             missing--;
             if (missing === 0) resolve(hasFailed ? undefined : rows);
           },

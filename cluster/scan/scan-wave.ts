@@ -43,26 +43,16 @@ export function askWave(
 }
 
 class ScanWave {
-  readonly #node: ReadDependencies;
-  readonly #answers: ScanAnswers;
-  readonly #classes: readonly VoterClass[];
-  readonly #question: ScanQuestion;
   readonly #polls: readonly Poll[];
-  readonly #done: (outcome: WaveOutcome) => void;
   #open: number;
 
   constructor(
-    node: ReadDependencies,
-    answers: ScanAnswers,
-    classes: readonly VoterClass[],
-    question: ScanQuestion,
-    done: (outcome: WaveOutcome) => void,
+    private readonly node: ReadDependencies,
+    private readonly answers: ScanAnswers,
+    private readonly classes: readonly VoterClass[],
+    private readonly question: ScanQuestion,
+    private readonly done: (outcome: WaveOutcome) => void,
   ) {
-    this.#node = node;
-    this.#answers = answers;
-    this.#classes = classes;
-    this.#question = question;
-    this.#done = done;
     this.#polls = question.places.map((place) => ({
       place,
       electorates: classes.map((kind) => electorateOf(kind, node.routes.placement(place.partition, kind.n))),
@@ -95,7 +85,7 @@ class ScanWave {
 
   async #askOne(target: Target, polls: readonly Poll[]): Promise<void> {
     const places = polls.map(({ place }) => place);
-    const pages = await this.#pagesOf(target, { ...this.#question, places });
+    const pages = await this.#pagesOf(target, { ...this.question, places });
     for (const [index, poll] of polls.entries()) {
       poll.outstanding--;
       const page = pages?.[index];
@@ -106,7 +96,7 @@ class ScanWave {
   }
 
   async #pagesOf({ peer }: Target, question: ScanQuestion): Promise<readonly (ScanPage | undefined)[] | undefined> {
-    if (peer === undefined) return this.#answers.pages(question);
+    if (peer === undefined) return this.answers.pages(question);
     const answer = await ask(peer, QUERY_KIND.scan, encodeScanQuestion(question));
     return typeof answer === 'string' ? undefined : decodeScanAnswer(answer, question.places);
   }
@@ -123,7 +113,7 @@ class ScanWave {
       if (lacking === undefined) this.#settle(poll, { keys: [], looked: 0, upTo: place.after });
       else if (standInsOf(poll).length > 0) this.#ask([poll], standInsOf);
       else {
-        this.#node.counters.read_quorum_failures++;
+        this.node.counters.read_quorum_failures++;
         const answered = votes(lacking, heard) + votes(lacking, late);
         this.#settle(poll, { code: 'ReadQuorumNotMet', answered, needed: lacking.needed });
       }
@@ -131,10 +121,10 @@ class ScanWave {
   }
 
   #merged({ electorates, heard }: Poll): MergedPage {
-    const { keyspaces } = this.#node;
+    const { keyspaces } = this.node;
     const pages = Array.from(heard, ([target, page]): HeardPage => {
       const standings = electorates.map((electorate) => standingOf(electorate, target));
-      return { page, standing: (key) => standings[voterClassOf(this.#classes, keyspaces, key)] ?? 'none' };
+      return { page, standing: (key) => standings[voterClassOf(this.classes, keyspaces, key)] ?? 'none' };
     });
     return mergePages(pages);
   }
@@ -142,7 +132,7 @@ class ScanWave {
   #settle(poll: Poll, outcome: MergedPage | Failure): void {
     poll.outcome = outcome;
     this.#open--;
-    if (this.#open === 0) this.#done(this.#polls.flatMap((settled) => settled.outcome ?? []));
+    if (this.#open === 0) this.done(this.#polls.flatMap((settled) => settled.outcome ?? []));
   }
 }
 

@@ -11,16 +11,13 @@ interface Waiting {
  * the event loop, and only some may be under way. Others wait, first come, first served.
  */
 export class WalkTurns {
-  readonly #timers: Timers;
   #waiting: Waiting[] = [];
   /** Keys for the steps of this turn, and for all steps that have not ended. */
   #ofTurn = 0;
   #underWay = 0;
   #isDue = false;
 
-  constructor(timers: Timers) {
-    this.#timers = timers;
-  }
+  constructor(private readonly timers: Timers) {}
 
   /** Runs `job`, a step that should return `count` keys: now, or in a later turn. `job` must not reject. */
   async take<T>(count: number, job: () => Promise<T>): Promise<T> {
@@ -52,7 +49,7 @@ export class WalkTurns {
   #callLater(): void {
     if (this.#isDue) return;
     this.#isDue = true;
-    this.#timers.endOfTurn(this.#nextTurn);
+    this.timers.endOfTurn(this.#nextTurn);
   }
 
   readonly #nextTurn = (): void => {

@@ -166,7 +166,7 @@ export class Calls {
       }
     }
     if (typeof reply === 'string') return undefined;
-    return areElsewhere(reply) ? fetchAnswers(reply, peer, this.node.world.timers) : reply;
+    return areElsewhere(reply) ? fetchAnswers(reply, peer, this.node) : reply;
   }
 
   #sendPiece(peer: Peer, body: Buffer): Promise<Buffer | string> {

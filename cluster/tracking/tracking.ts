@@ -25,9 +25,6 @@ export interface WriteListener {
 }
 
 export class Tracking {
-  readonly #timers: Timers;
-  readonly #replica: Pick<Replica, 'onKeyWritten'>;
-  readonly #peers: PeerSet;
   readonly #askers: Askers;
   #listener: WriteListener | undefined;
   #heard: Promise<unknown> = Promise.resolve();
@@ -37,10 +34,11 @@ export class Tracking {
    * To be made before all that asks peers for keys when a link comes up: so a peer tells of each write that comes after
    * the first answer of it.
    */
-  constructor(timers: Timers, replica: Pick<Replica, 'onKeyWritten'>, peers: PeerSet) {
-    this.#timers = timers;
-    this.#replica = replica;
-    this.#peers = peers;
+  constructor(
+    private readonly timers: Timers,
+    private readonly replica: Pick<Replica, 'onKeyWritten'>,
+    private readonly peers: PeerSet,
+  ) {
     this.#askers = new Askers(
       timers,
       (node) => {
@@ -64,7 +62,7 @@ export class Tracking {
     if (this.#listener !== undefined) return this.#heard;
     this.#listener = listener;
     this.#listen();
-    this.#asksAgain = this.#timers.every(ASK_AGAIN_MS, () => void this.#askAll());
+    this.#asksAgain = this.timers.every(ASK_AGAIN_MS, () => void this.#askAll());
     this.#heard = this.#askAll(true);
     return this.#heard;
   }
@@ -90,7 +88,7 @@ export class Tracking {
 
   readonly answer: AnswerQuery = (from, body, answer) => {
     if (body[0] === WHAT_IS_NEW) return answer(this.#askers.answer(from));
-    const peer = this.#peers.get(from);
+    const peer = this.peers.get(from);
     if (body[0] === ASK_ME && peer !== undefined && this.#listener !== undefined) void this.#ask(peer);
     answer(body[0] === ASK_ME ? DONE : NOTHING);
   };
@@ -102,7 +100,7 @@ export class Tracking {
 
   #listen(): void {
     const isWanted = this.#listener !== undefined || !this.#askers.isEmpty;
-    this.#replica.onKeyWritten('tracking', isWanted ? this.#written : undefined);
+    this.replica.onKeyWritten('tracking', isWanted ? this.#written : undefined);
   }
 
   /** HOT PATH while somebody wants to know. */
@@ -115,7 +113,7 @@ export class Tracking {
   };
 
   #askAll(isBeginning = false): Promise<unknown> {
-    const reachable = [...this.#peers.values()].filter((peer) => peer.reachable());
+    const reachable = [...this.peers.values()].filter((peer) => peer.reachable());
     return Promise.all(reachable.map((peer) => this.#ask(peer, isBeginning)));
   }
 

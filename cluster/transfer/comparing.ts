@@ -18,17 +18,14 @@ export interface PlaceCompared {
 }
 
 export class Comparing {
-  readonly #node: TransferNode;
-  readonly #pause: Pause;
-
-  constructor(node: TransferNode, pause: Pause) {
-    this.#node = node;
-    this.#pause = pause;
-  }
+  constructor(
+    private readonly node: TransferNode,
+    private readonly pause: Pause,
+  ) {}
 
   /** The other reachable primaries of the place. */
   partnersOf(place: Place): Peer[] {
-    const { membership, peers } = this.#node;
+    const { membership, peers } = this.node;
     return rolesOf(membership, place).primaries.flatMap((id) => {
       const peer = id === membership.self.id ? undefined : peers.get(id);
       return peer?.reachable() === true ? [peer] : [];
@@ -56,9 +53,9 @@ export class Comparing {
   }
 
   async #equalTo(peer: Peer, places: readonly SharedTree[]): Promise<number[]> {
-    const { forest, counters } = this.#node;
+    const { forest, counters } = this.node;
     const usable = places.filter(({ partition }) => forest.isBuilt(partition));
-    const exchange = new Exchange(this.#node, peer, this.#pause, NOTHING_IS_RECENT_MS);
+    const exchange = new Exchange(this.node, peer, this.pause, NOTHING_IS_RECENT_MS);
     const { trees, partitions, fault } = await exchange.run(usable);
     if (fault === undefined) counters.exchanges++;
     else counters.exchanges_broken_off++;

@@ -64,12 +64,9 @@ class Course {
 
 /** All transfers of one direction. */
 export class Courses {
-  readonly #direction: TransferProgress['direction'];
   readonly #courses = new Map<NodeId, Course>();
 
-  constructor(direction: TransferProgress['direction']) {
-    this.#direction = direction;
-  }
+  constructor(private readonly direction: TransferProgress['direction']) {}
 
   /** A page was moved to or from `peer`. */
   moved(peer: NodeId, keys: number, bytes: number, now: { nowMs: number; nowUs: number }): void {
@@ -103,7 +100,7 @@ export class Courses {
         continue;
       }
       told.push({
-        direction: this.#direction,
+        direction: this.direction,
         peer,
         partitionsDone: course.done.size,
         partitionsTotal: course.done.size + waiting,

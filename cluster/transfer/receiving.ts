@@ -46,11 +46,6 @@ interface Due extends Place {
 }
 
 export class Receiving extends BackgroundLoop {
-  readonly #node: TransferNode;
-  readonly #rows: TransferRows;
-  readonly #courses: Courses;
-  readonly #retireAfterMs: number;
-  readonly #takesOver: (partition: Partition) => Promise<void>;
   readonly #comparing: Comparing;
   /** The places that this node should receive, by number. Made again after each change of the membership. */
   #due = new Map<number, Due>();
@@ -62,18 +57,13 @@ export class Receiving extends BackgroundLoop {
 
   /** `retireAfterMs`: how long others may need to hear who holds what. `takesOver`: see `TransferOptions`. */
   constructor(
-    node: TransferNode,
-    rows: TransferRows,
-    courses: Courses,
-    retireAfterMs: number,
-    takesOver: (partition: Partition) => Promise<void>,
+    private readonly node: TransferNode,
+    private readonly rows: TransferRows,
+    private readonly courses: Courses,
+    private readonly retireAfterMs: number,
+    private readonly takesOver: (partition: Partition) => Promise<void>,
   ) {
     super(node.world.timers);
-    this.#node = node;
-    this.#rows = rows;
-    this.#courses = courses;
-    this.#retireAfterMs = retireAfterMs;
-    this.#takesOver = takesOver;
     this.#comparing = new Comparing(node, this.pause);
     node.membership.onChange(() => {
       this.#changed = true;
@@ -106,7 +96,7 @@ export class Receiving extends BackgroundLoop {
         await this.#round();
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;
-        this.#node.world.log.error({ reason: error.message }, 'what is received could not be noted');
+        this.node.world.log.error({ reason: error.message }, 'what is received could not be noted');
       }
     }
   }
@@ -122,11 +112,11 @@ export class Receiving extends BackgroundLoop {
   }
 
   async #replan(): Promise<void> {
-    const { membership, world } = this.#node;
+    const { membership, world } = this.node;
     const before = this.#due.size;
     const nowUs = world.clock.monotonicUs();
     const due = new Map<number, Due>();
-    for (const place of everyPlace(this.#node)) {
+    for (const place of everyPlace(this.node)) {
       if (!isToReceive(membership, place)) continue;
       const number = numberOf(place);
       due.set(number, { ...place, sinceUs: this.#due.get(number)?.sinceUs ?? nowUs });
@@ -141,20 +131,20 @@ export class Receiving extends BackgroundLoop {
 
   /** Removes rows about places that this node no longer receives. */
   async #dropStale(): Promise<void> {
-    const { membership } = this.#node;
+    const { membership } = this.node;
     const { id } = membership.self;
-    const stale = this.#rows.all().filter((row) => row.state !== 'departing' && !this.#due.has(numberOf(row)));
+    const stale = this.rows.all().filter((row) => row.state !== 'departing' && !this.#due.has(numberOf(row)));
     const [held, unwanted]: [TransferRow[], TransferRow[]] = [[], []];
     for (const row of stale) (membership.holds(id, row.partition, row.n) ? held : unwanted).push(row);
-    await this.#rows.delete(held);
+    await this.rows.delete(held);
     // Rows that were received meanwhile are handed on before they are removed.
-    await this.#rows.put(...unwanted.map((row): TransferRow => ({ ...row, state: 'departing', mark: undefined })));
+    await this.rows.put(...unwanted.map((row): TransferRow => ({ ...row, state: 'departing', mark: undefined })));
   }
 
   #next(): Place | undefined {
-    const nowUs = this.#node.world.clock.monotonicUs();
+    const nowUs = this.node.world.clock.monotonicUs();
     for (const [number, place] of this.#due) {
-      if (this.#pulling.has(number) || this.#rows.of(place)?.state === 'received') continue;
+      if (this.#pulling.has(number) || this.rows.of(place)?.state === 'received') continue;
       if ((this.#retries.get(number)?.notBeforeUs ?? 0) > nowUs) continue;
       return place;
     }
@@ -177,7 +167,7 @@ export class Receiving extends BackgroundLoop {
         else this.#later(place, source);
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;
-        this.#node.world.log.error({ partition: place.partition, reason: error.message }, 'a transfer was not stored');
+        this.node.world.log.error({ partition: place.partition, reason: error.message }, 'a transfer was not stored');
         this.#later(place, undefined);
       } finally {
         this.#pulling.delete(number);
@@ -189,7 +179,7 @@ export class Receiving extends BackgroundLoop {
    * Pulls all rows from the source, beginning at the mark. Returns whether all have come. Rejects with `StoreError`.
    */
   async #pull(place: Place, source: Peer | undefined): Promise<boolean> {
-    const { membership, replica, world } = this.#node;
+    const { membership, replica, world } = this.node;
     const roles = rolesOf(membership, place);
     if (!replica.serves(place.partition)) return false;
     let row = this.#begun(place);
@@ -199,22 +189,22 @@ export class Receiving extends BackgroundLoop {
       const page = await pullPage(source, place.partition, row.mark, place.n);
       if (this.pause.isStopped) return false;
       if (page === undefined || !(await this.#mergeAll(page.rows))) {
-        this.#node.counters.transfer_pulls_broken_off++;
+        this.node.counters.transfer_pulls_broken_off++;
         return false;
       }
       if (!this.#due.has(numberOf(place))) return true;
       const bytes = page.rows.reduce((sum, { address, object }) => sum + address.key.length + object.length, 0);
       row = this.#moved(row, source.id, page.rows.length, bytes, page.next);
-      await this.#rows.put(row);
+      await this.rows.put(row);
     }
-    this.#courses.done(source.id, numberOf(place), { nowMs: world.clock.nowMs(), nowUs: world.clock.monotonicUs() });
+    this.courses.done(source.id, numberOf(place), { nowMs: world.clock.nowMs(), nowUs: world.clock.monotonicUs() });
     return true;
   }
 
   #begun(place: Place): TransferRow {
-    const row = this.#rows.of(place);
+    const row = this.rows.of(place);
     if (row !== undefined && row.state !== 'departing') return row;
-    const beganMs = this.#node.world.clock.nowMs();
+    const beganMs = this.node.world.clock.nowMs();
     return { ...place, state: 'receiving', keys: 0, bytes: 0, beganMs, source: '', mark: undefined };
   }
 
@@ -223,26 +213,26 @@ export class Receiving extends BackgroundLoop {
    * that is left.
    */
   async #takeEmpty(row: TransferRow): Promise<boolean> {
-    const { membership, world } = this.#node;
-    if (world.clock.monotonicUs() - membership.unchangedSinceUs() < this.#retireAfterMs * 1000) return false;
+    const { membership, world } = this.node;
+    if (world.clock.monotonicUs() - membership.unchangedSinceUs() < this.retireAfterMs * 1000) return false;
     const { partition, n } = row;
     world.log.warn({ partition, n }, 'no node holds the partition any more: it is begun with what there is');
-    await this.#rows.put({ ...row, state: 'received', mark: undefined });
+    await this.rows.put({ ...row, state: 'received', mark: undefined });
     return true;
   }
 
   #moved(row: TransferRow, source: NodeId, keys: number, bytes: number, mark: TransferRow['mark']): TransferRow {
-    const { counters, world } = this.#node;
+    const { counters, world } = this.node;
     counters.transfer_keys_received += keys;
     counters.transfer_bytes_received += bytes;
-    this.#courses.moved(source, keys, bytes, { nowMs: world.clock.nowMs(), nowUs: world.clock.monotonicUs() });
+    this.courses.moved(source, keys, bytes, { nowMs: world.clock.nowMs(), nowUs: world.clock.monotonicUs() });
     const state = mark === undefined ? 'received' : 'receiving';
     const only = row.mark === undefined || row.source === source ? source : '';
     return { ...row, state, keys: row.keys + keys, bytes: row.bytes + bytes, source: only, mark };
   }
 
   async #mergeAll(rows: readonly PulledRow[]): Promise<boolean> {
-    const { governor } = this.#node;
+    const { governor } = this.node;
     for (let from = 0; from < rows.length; from += MERGE_ROWS) {
       const some = rows.slice(from, from + MERGE_ROWS);
       if (!(await governor.admit('transfer', some.length)) || this.pause.isStopped) return false;
@@ -253,14 +243,14 @@ export class Receiving extends BackgroundLoop {
   }
 
   #merge({ address, object }: PulledRow): Promise<boolean> {
-    const { replica, hybridClock } = this.#node;
+    const { replica, hybridClock } = this.node;
     hybridClock.observe(highestCounter(object));
     return mergeRow(replica, address, object, LOG);
   }
 
   /** The first reachable source for the place. Prefers one that has not failed before. */
   #sourceOf(place: Place): Peer | undefined {
-    const { membership, peers } = this.#node;
+    const { membership, peers } = this.node;
     const reachable = sourcesOf(rolesOf(membership, place), membership.self.id).flatMap((id) => {
       const peer = peers.get(id);
       return peer?.reachable() === true ? [peer] : [];
@@ -273,7 +263,7 @@ export class Receiving extends BackgroundLoop {
     const number = numberOf(place);
     const before = this.#retries.get(number);
     const delayMs = Math.min(RETRY_MAX_MS, Math.max(RETRY_MIN_MS, (before?.delayMs ?? 0) * 2));
-    const notBeforeUs = this.#node.world.clock.monotonicUs() + delayMs * 1000;
+    const notBeforeUs = this.node.world.clock.monotonicUs() + delayMs * 1000;
     const known = new Set(before?.failed);
     // If a source fails a second time, all others have failed too. From now on all may be asked again.
     if (failed !== undefined && known.has(failed.id)) known.clear();
@@ -287,13 +277,13 @@ export class Receiving extends BackgroundLoop {
    * `StoreError`.
    */
   async #check(): Promise<void> {
-    const nowUs = this.#node.world.clock.monotonicUs();
-    const latestUs = nowUs - (this.#retireAfterMs * 1000) / CHECKS_A_RETIREMENT;
+    const nowUs = this.node.world.clock.monotonicUs();
+    const latestUs = nowUs - (this.retireAfterMs * 1000) / CHECKS_A_RETIREMENT;
     const ready = [...this.#due.values()]
       .filter(({ sinceUs }) => sinceUs <= latestUs)
-      .filter((place) => this.#rows.of(place)?.state === 'received')
+      .filter((place) => this.rows.of(place)?.state === 'received')
       .filter((place) => (this.#retries.get(numberOf(place))?.notBeforeUs ?? 0) <= nowUs)
-      .filter(({ partition }) => this.#node.isReadyFor?.(partition) !== false)
+      .filter(({ partition }) => this.node.isReadyFor?.(partition) !== false)
       .slice(0, CHECK_PLACES);
     if (ready.length === 0) return;
     const asked = ready.map((place) => ({
@@ -308,27 +298,27 @@ export class Receiving extends BackgroundLoop {
       if (peers.every(({ id }) => met.has(id)) && this.#isWhole(place, met)) whole.push(place);
       else this.#later(place, undefined);
     }
-    await Promise.all(whole.map(({ partition }) => this.#takesOver(partition)));
+    await Promise.all(whole.map(({ partition }) => this.takesOver(partition)));
     await this.#declare(whole);
   }
 
   #isWhole(place: Place, met: ReadonlySet<NodeId>): boolean {
-    const { membership } = this.#node;
-    const row = this.#rows.of(place);
+    const { membership } = this.node;
+    const row = this.rows.of(place);
     if (row?.state !== 'received' || !isToReceive(membership, place)) return false;
-    const quorum = { n: place.n, w: leastW(this.#node, place.n) };
+    const quorum = { n: place.n, w: leastW(this.node, place.n) };
     return isWhole(rolesOf(membership, place), membership.self.id, quorum, row.source, met);
   }
 
   async #declare(whole: readonly Place[]): Promise<void> {
     if (whole.length === 0) return;
-    const { membership, counters } = this.#node;
+    const { membership, counters } = this.node;
     await membership.declare(whole.map(({ partition, n }) => ({ partition, n, holds: true })));
     counters.transfer_partitions_received += whole.length;
     for (const place of whole) {
       this.#due.delete(numberOf(place));
       this.#retries.delete(numberOf(place));
     }
-    await this.#rows.delete(whole);
+    await this.rows.delete(whole);
   }
 }

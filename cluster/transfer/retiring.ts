@@ -20,10 +20,6 @@ import { everyPlace, type TransferNode } from './transfer-node.js';
 import { numberOf, type TransferRow, type TransferRows } from './transfer-rows.js';
 
 export class Retiring extends BackgroundLoop {
-  readonly #node: TransferNode;
-  readonly #rows: TransferRows;
-  readonly #hints: Hints;
-  readonly #retireAfterMs: number;
   readonly #clearing: Clearing;
   readonly #awaited: AwaitedNodes;
   readonly #goneCallbacks: (() => void)[] = [];
@@ -42,12 +38,14 @@ export class Retiring extends BackgroundLoop {
   /**
    * `retireAfterMs`: how long others may need to hear who holds what. `graceMs`: how long tombstones are remembered.
    */
-  constructor(node: TransferNode, rows: TransferRows, hints: Hints, retireAfterMs: number, graceMs: number) {
+  constructor(
+    private readonly node: TransferNode,
+    private readonly rows: TransferRows,
+    private readonly hints: Hints,
+    private readonly retireAfterMs: number,
+    graceMs: number,
+  ) {
     super(node.world.timers);
-    this.#node = node;
-    this.#rows = rows;
-    this.#hints = hints;
-    this.#retireAfterMs = retireAfterMs;
     this.#clearing = new Clearing(node, hints, graceMs);
     this.#awaited = new AwaitedNodes(node);
     this.#lookWhetherLeaving();
@@ -88,7 +86,7 @@ export class Retiring extends BackgroundLoop {
         await this.#round();
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;
-        this.#node.world.log.error({ reason: error.message }, 'what is to depart could not be read or noted');
+        this.node.world.log.error({ reason: error.message }, 'what is to depart could not be read or noted');
       }
     }
   }
@@ -98,26 +96,26 @@ export class Retiring extends BackgroundLoop {
       this.#changed = false;
       this.#replan();
     }
-    this.#awaited.look(this.#node.membership.nodes());
+    this.#awaited.look(this.node.membership.nodes());
     await this.#retire();
     if (this.#leaves) await this.#departWhole();
     // Before that it is not known which keys have hints.
-    if (this.#hints.loaded) await this.#clearAll();
+    if (this.hints.loaded) await this.#clearAll();
     if (this.#leaves) await this.#end();
   }
 
   #lookWhetherLeaving(): void {
-    const state = this.#node.membership.state();
+    const state = this.node.membership.state();
     this.#leaves = state === 'leaving' || (this.#leaves && state === 'gone');
   }
 
   #replan(): void {
-    const { membership, world } = this.#node;
+    const { membership, world } = this.node;
     const nowUs = world.clock.monotonicUs();
     const before = this.#ready;
     this.#ready = new Map();
     const awaited = new Map<NodeId, Set<number>>();
-    for (const place of everyPlace(this.#node)) {
+    for (const place of everyPlace(this.node)) {
       const others = awaitedFor(membership, place);
       const number = numberOf(place);
       for (const id of others ?? []) awaited.set(id, (awaited.get(id) ?? new Set()).add(number));
@@ -131,10 +129,10 @@ export class Retiring extends BackgroundLoop {
    * `StoreError`.
    */
   async #retire(): Promise<void> {
-    const { membership, counters, world } = this.#node;
-    const latestUs = world.clock.monotonicUs() - this.#retireAfterMs * 1000;
+    const { membership, counters, world } = this.node;
+    const latestUs = world.clock.monotonicUs() - this.retireAfterMs * 1000;
     const places = [...this.#ready.values()]
-      .filter(({ place, sinceUs }) => sinceUs <= latestUs && this.#node.votesOn?.(place) !== true)
+      .filter(({ place, sinceUs }) => sinceUs <= latestUs && this.node.votesOn?.(place) !== true)
       .map(({ place }) => place)
       .slice(0, RETIRE_PLACES);
     if (places.length === 0) return;
@@ -147,11 +145,11 @@ export class Retiring extends BackgroundLoop {
 
   /** A leaving node gives up everything, for whatever reason it had it. Rejects with `StoreError`. */
   async #departWhole(): Promise<void> {
-    const { forest, membership } = this.#node;
+    const { forest, membership } = this.node;
     const { id } = membership.self;
-    const places = [...everyPlace(this.#node)].filter(
+    const places = [...everyPlace(this.node)].filter(
       (place) =>
-        this.#rows.of(place)?.state !== 'departing' &&
+        this.rows.of(place)?.state !== 'departing' &&
         forest.tree(place.n, place.partition).keys > 0 &&
         !membership.holds(id, place.partition, place.n),
     );
@@ -159,8 +157,8 @@ export class Retiring extends BackgroundLoop {
   }
 
   async #depart(places: readonly Place[]): Promise<void> {
-    const beganMs = this.#node.world.clock.nowMs();
-    await this.#rows.put(
+    const beganMs = this.node.world.clock.nowMs();
+    await this.rows.put(
       ...places.map(
         (place): TransferRow => ({
           ...place,
@@ -176,18 +174,18 @@ export class Retiring extends BackgroundLoop {
   }
 
   #departing(): Place[] {
-    return this.#rows.all().filter(({ state }) => state === 'departing');
+    return this.rows.all().filter(({ state }) => state === 'departing');
   }
 
   async #clearAll(): Promise<void> {
-    const { membership, world, routes } = this.#node;
+    const { membership, world, routes } = this.node;
     const nowUs = world.clock.monotonicUs();
     const departing = this.#departing();
     const numbers = new Set(departing.map(numberOf));
     for (const number of this.#departedUs.keys()) if (!numbers.has(number)) this.#departedUs.delete(number);
     const kept = departing.filter(({ partition, n }) => membership.holds(membership.self.id, partition, n));
     // These were not declared, or this node holds them again.
-    await this.#rows.delete(kept.filter((place) => !this.#ready.has(numberOf(place))));
+    await this.rows.delete(kept.filter((place) => !this.#ready.has(numberOf(place))));
     const due: Place[] = [];
     for (const place of departing) {
       const { isOwn, inMotion } = routes.placement(place.partition, place.n);
@@ -204,22 +202,22 @@ export class Retiring extends BackgroundLoop {
     for (let place = due.pop(); place !== undefined && !this.pause.isStopped; place = due.pop()) {
       if (await this.#clearing.clear(place)) cleared.push(place);
     }
-    const { routes } = this.#node;
-    await this.#rows.delete(cleared.filter(({ partition, n }) => !routes.placement(partition, n).isOwn));
+    const { routes } = this.node;
+    await this.rows.delete(cleared.filter(({ partition, n }) => !routes.placement(partition, n).isOwn));
   }
 
   /** If a leaving node has nothing left, it is gone. */
   async #end(): Promise<void> {
-    const { membership, forest, replica, world } = this.#node;
+    const { membership, forest, replica, world } = this.node;
     const { id } = membership.self;
-    const places = [...everyPlace(this.#node)];
+    const places = [...everyPlace(this.node)];
     if (places.some(({ partition, n }) => membership.holds(id, partition, n))) return;
-    if (this.#hints.count > 0) this.#giveUpHints();
+    if (this.hints.count > 0) this.#giveUpHints();
     const isEmpty = places.every(
       ({ partition, n }) =>
         forest.isBuilt(partition) && replica.serves(partition) && forest.tree(n, partition).keys === 0,
     );
-    if (!isEmpty || !this.#hints.loaded || this.#hints.count > 0) return;
+    if (!isEmpty || !this.hints.loaded || this.hints.count > 0) return;
     if (!(await membership.gone())) {
       if (this.#saysUnheard) world.log.info({}, 'this node has nothing left, and stays until other members know that');
       this.#saysUnheard = false;
@@ -235,11 +233,11 @@ export class Retiring extends BackgroundLoop {
    * that take over.
    */
   #giveUpHints(): void {
-    const nowUs = this.#node.world.clock.monotonicUs();
+    const nowUs = this.node.world.clock.monotonicUs();
     this.#onlyHintsUs ??= nowUs;
     if (nowUs - this.#onlyHintsUs < HINTS_WAIT_MS * 1000) return;
-    const dropped = this.#hints.giveUp();
+    const dropped = this.hints.giveUp();
     if (dropped > 0)
-      this.#node.world.log.warn({ dropped }, 'hints were dropped: this node leaves, and their nodes are away');
+      this.node.world.log.warn({ dropped }, 'hints were dropped: this node leaves, and their nodes are away');
   }
 }

@@ -49,16 +49,13 @@ const NAME = 'transfer';
 const SCAN_ROWS = 256;
 
 export class TransferRows {
-  readonly #store: Store;
   readonly #rows = new Map<number, TransferRow>();
 
-  constructor(store: Store) {
-    this.#store = store;
-  }
+  constructor(private readonly store: Store) {}
 
   /** Loads the rows of earlier runs. Rejects with `StoreError`. */
   async load(log: Log): Promise<void> {
-    for (const row of await read(this.#store, log)) this.#rows.set(numberOf(row), row);
+    for (const row of await read(this.store, log)) this.#rows.set(numberOf(row), row);
   }
 
   of(place: Place): TransferRow | undefined {
@@ -82,7 +79,7 @@ export class TransferRows {
   }
 
   async #write(writes: Parameters<typeof writeRows>[1]): Promise<void> {
-    if (writes.length > 0) await writeRows(this.#store, writes, false);
+    if (writes.length > 0) await writeRows(this.store, writes, false);
   }
 }
 

@@ -38,17 +38,14 @@ interface LinesByKind extends Omit<AwaitedKey, 'waiting'> {
 }
 
 export class LeadLines {
-  readonly #parts: LeadParts;
   readonly #keys = new Map<string, LinesByKind>();
   #sweep: Timer | undefined;
 
-  constructor(parts: LeadParts) {
-    this.#parts = parts;
-  }
+  constructor(private readonly parts: LeadParts) {}
 
   enter(node: NodeId, places: readonly WaiterAtKey[]): void {
     if (this.#keys.size === 0 && places.length > 0) this.#begin();
-    const nowUs = this.#parts.clock.monotonicUs();
+    const nowUs = this.parts.clock.monotonicUs();
     for (const place of places) {
       const { id, address, type } = place;
       const { name } = address;
@@ -83,8 +80,8 @@ export class LeadLines {
   }
 
   #begin(): void {
-    this.#parts.listen((key) => this.#written(key));
-    this.#sweep = this.#parts.timers.every(TELL_AGAIN_MS, () => this.#tidyAll());
+    this.parts.listen((key) => this.#written(key));
+    this.#sweep = this.parts.timers.every(TELL_AGAIN_MS, () => this.#tidyAll());
   }
 
   #written(key: KeyMark): void {
@@ -104,14 +101,14 @@ export class LeadLines {
       if (waiter === undefined) break;
       // Others can read at the same time.
       if (line instanceof Readers) void this.#callNext(lines, line);
-      goesOn = line.ended(waiter, await this.#parts.call(waiter, lines.address));
+      goesOn = line.ended(waiter, await this.parts.call(waiter, lines.address));
     }
     this.#tidy(lines);
   }
 
   /** Whoever waits for a group hears also that it is no more. */
   #mayCall({ address }: LinesByKind, line: Line): boolean {
-    return line.hearsOfEnd || this.#parts.mayHold(address);
+    return line.hearsOfEnd || this.parts.mayHold(address);
   }
 
   #tidy(lines: LinesByKind): void {
@@ -126,11 +123,11 @@ export class LeadLines {
   #end(): void {
     this.#sweep?.stop();
     this.#sweep = undefined;
-    this.#parts.listen(undefined);
+    this.parts.listen(undefined);
   }
 
   #tidyAll(): void {
-    const beforeUs = this.#parts.clock.monotonicUs() - FORGET_MS * 1000;
+    const beforeUs = this.parts.clock.monotonicUs() - FORGET_MS * 1000;
     for (const lines of this.#keys.values()) {
       for (const line of lines.byKind.values()) line.forget(beforeUs);
       this.#tidy(lines);

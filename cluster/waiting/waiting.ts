@@ -48,18 +48,16 @@ interface OwnWaiter extends Waits {
 }
 
 export class Waiting {
-  readonly #node: QuorumDependencies;
-  readonly #peers: PeerSet;
-  readonly #self: NodeId;
   readonly #own = new Map<number, OwnWaiter>();
   readonly #lines: LeadLines;
   #tellsAgain: Timer | undefined;
   #tellsSoon = false;
 
-  constructor(node: QuorumDependencies, peers: PeerSet, self: NodeId) {
-    this.#node = node;
-    this.#peers = peers;
-    this.#self = self;
+  constructor(
+    private readonly node: QuorumDependencies,
+    private readonly peers: PeerSet,
+    private readonly self: NodeId,
+  ) {
     const { clock, timers } = node.world;
     this.#lines = new LeadLines({
       clock,
@@ -74,7 +72,7 @@ export class Waiting {
 
   /** From now on `waits` is called when there may be something. Resolves when it stands in the lines of its keys. */
   async begin(waits: Waits): Promise<void> {
-    const { timers } = this.#node.world;
+    const { timers } = this.node.world;
     const own: OwnWaiter = { ...waits, places: [], trying: undefined, next: undefined };
     this.#own.set(own.id, own);
     this.#tellsAgain ??= timers.every(TELL_AGAIN_MS, () => this.#tell('enter', this.#own.values()));
@@ -103,7 +101,7 @@ export class Waiting {
   }
 
   readonly answer: AnswerQuery = (from, body, answer) => {
-    const message = readable(() => decodeMessage(body, this.#node.routes.partitionCount));
+    const message = readable(() => decodeMessage(body, this.node.routes.partitionCount));
     if (message === undefined) {
       answer(NOTHING);
       return;
@@ -149,11 +147,11 @@ export class Waiting {
 
   /** Gives up when its node falls silent. Whoever was called then comes back to its place when the node tells of it again. */
   #call({ node, id }: Waiter, key: string): Promise<Outcome> {
-    if (node === this.#self) return this.#attempt(id, key);
-    const peer = this.#peers.get(node);
+    if (node === this.self) return this.#attempt(id, key);
+    const peer = this.peers.get(node);
     if (peer === undefined) return Promise.resolve('gone');
     return new Promise((resolve) => {
-      const look = this.#node.world.timers.every(CALL_LOOK_MS, () => {
+      const look = this.node.world.timers.every(CALL_LOOK_MS, () => {
         if (!peer.reachable()) ended('gone');
       });
       const ended = (outcome: Outcome): void => {
@@ -169,7 +167,7 @@ export class Waiting {
   #tellSoon(): void {
     if (this.#tellsSoon || this.#own.size === 0) return;
     this.#tellsSoon = true;
-    this.#node.world.timers.endOfTurn(() => {
+    this.node.world.timers.endOfTurn(() => {
       this.#tellsSoon = false;
       this.#tell('enter', this.#own.values());
     });
@@ -182,7 +180,7 @@ export class Waiting {
       const { id, type, group } = own;
       if (kind === 'enter') own.places = own.addresses();
       for (const address of own.places) {
-        const lead = leaderOf(this.#node, address);
+        const lead = leaderOf(this.node, address);
         if (lead === undefined) continue;
         const places = byLead.get(lead.peer) ?? [];
         byLead.set(lead.peer, places);
@@ -191,7 +189,7 @@ export class Waiting {
     }
     const answers: Promise<unknown>[] = [];
     for (const [peer, places] of byLead) {
-      if (peer === undefined) this.#lines[kind](this.#self, places);
+      if (peer === undefined) this.#lines[kind](this.self, places);
       else {
         for (const some of inPartsOfBytes(places, ({ address }) => address.key.length, MESSAGE_BYTES)) {
           answers.push(ask(peer, QUERY_KIND.waiting, encodeMessage({ kind, places: some })));
@@ -202,8 +200,8 @@ export class Waiting {
   }
 
   #mayHold(address: Address): boolean {
-    const object = this.#node.replica.peek(address);
+    const object = this.node.replica.peek(address);
     // What is not in memory may be there.
-    return object === undefined || (object !== null && newestLiveSibling(object, this.#node.world.clock.nowMs()) >= 0);
+    return object === undefined || (object !== null && newestLiveSibling(object, this.node.world.clock.nowMs()) >= 0);
   }
 }

@@ -13,7 +13,7 @@ export interface LeaderWaiter {
 }
 
 /** What the layers above use of leader eligibility (`leads.ts`). */
-export interface KnowsLeads extends CaughtUpNodes, LeaderFencing {
+export interface KnowsLeads {
   readonly isStopped: boolean;
   /** HOT PATH. The leader of these keys. Undefined: none of their primaries is eligible. */
   leadOf(placement: Placement): Target | undefined;
@@ -33,10 +33,6 @@ export interface KnowsLeads extends CaughtUpNodes, LeaderFencing {
   look(): void;
   /** The local store fails: other nodes lead this node's keys for a while. */
   stepBack(): void;
-}
-
-/** Which nodes have caught up with the writes that they missed while they were down. */
-export interface CaughtUpNodes {
   /** HOT PATH. Whether this node and all reachable nodes are caught up. A read that includes a primary then needs only R responses. */
   readonly areAllWhole: boolean;
   /**
@@ -44,9 +40,6 @@ export interface CaughtUpNodes {
    * responded, is caught up.
    */
   readersOf(primaries: readonly Target[], w: number): number;
-}
-
-export interface LeaderFencing {
   /** A replica has rejected a write of this node as leader. It leads no key until all reachable nodes have confirmed who is eligible. */
   wasRefused(): void;
 }

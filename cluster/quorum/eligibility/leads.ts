@@ -78,8 +78,6 @@ interface Around {
 }
 
 export class Leads implements KnowsLeads {
-  readonly #around: Around;
-  readonly #leading: () => Leading;
   readonly #standings = new Standings();
   /** Rises when it has to be found out anew whether this node may lead a place: see `Placement.ledAt`. */
   #stamp = 1;
@@ -90,7 +88,7 @@ export class Leads implements KnowsLeads {
   /** Up to which news this node has written the rest of the transactions that it knows. */
   #writtenAt = 0;
   readonly #lostLinks: LostLinks;
-  #waiting: LeaderWaiter[] = [];
+  readonly #waiting: LeaderWaiter[] = [];
   #telling: Promise<void> | undefined;
   /** Whether that takes long. */
   #isSlow = false;
@@ -107,9 +105,10 @@ export class Leads implements KnowsLeads {
   #wholeAt = 0;
 
   /** `leading` gives the node of which this is a part. */
-  constructor(around: Around, leading: () => Leading) {
-    this.#around = around;
-    this.#leading = leading;
+  constructor(
+    private readonly around: Around,
+    private readonly leading: () => Leading,
+  ) {
     this.#lookedUs = around.world.clock.monotonicUs();
     this.#lostLinks = new LostLinks(around, {
       isIn: (id) => this.#standings.isIn(id),
@@ -119,7 +118,7 @@ export class Leads implements KnowsLeads {
 
   /** To be called before any link stands. While this node `isUnready` it stays out, unless another one is away or has missed something. */
   start(isUnready: () => boolean = () => false): void {
-    const { memberCount, others, world } = this.#around;
+    const { memberCount, others, world } = this.around;
     this.#timer = world.timers.every(STANDSTILL_LOOK_MS, () => this.look());
     this.#staysOut = () =>
       isUnready() && [...others.values()].every((peer) => peer.reachable() && this.#standings.isWhole(peer.id));
@@ -176,13 +175,13 @@ export class Leads implements KnowsLeads {
     if (placement.ledAt === this.#stamp) return true;
     if (!this.#isLead(placement) || !this.#areTold()) return false;
     placement.ledAt = this.#stamp;
-    placement.ledSinceUs = this.#around.world.clock.monotonicUs();
+    placement.ledSinceUs = this.around.world.clock.monotonicUs();
     return true;
   }
 
   begin(change: LeaderWaiter): void {
     this.look();
-    const placement = this.#around.placementOf(change.address);
+    const placement = this.around.placementOf(change.address);
     if (this.leads(placement)) change.begin();
     else if (this.#isSlow || this.isStopped || !this.#isLead(placement)) change.goesElsewhere();
     else {
@@ -210,7 +209,7 @@ export class Leads implements KnowsLeads {
   }
 
   readersOf(primaries: readonly Target[], w: number): number {
-    const { evicts, memberCount } = this.#around;
+    const { evicts, memberCount } = this.around;
     if (evicts() || primaries.some((target) => this.hasAll(target))) return 0;
     const members = memberCount();
     // With W = 1 any node could have the only copy, also one that never comes back.
@@ -219,7 +218,7 @@ export class Leads implements KnowsLeads {
 
   look(): void {
     if (this.#timer === undefined) return;
-    const nowUs = this.#around.world.clock.monotonicUs();
+    const nowUs = this.around.world.clock.monotonicUs();
     const isLate = nowUs - this.#lookedUs > STANDSTILL_MS * 1000;
     this.#lookedUs = nowUs;
     if (isLate) this.#stoodStill();
@@ -230,7 +229,7 @@ export class Leads implements KnowsLeads {
   }
 
   stepBack(): void {
-    const { self } = this.#around;
+    const { self } = this.around;
     if (this.#comesIn !== undefined) return;
     this.#comeInLater(STEP_BACK_MS);
     this.#says({ node: self, out: this.#standings.of(self).in });
@@ -243,23 +242,23 @@ export class Leads implements KnowsLeads {
 
   /** The number of this node's last "in". */
   get lastIn(): number {
-    return this.#standings.of(this.#around.self).in;
+    return this.#standings.of(this.around.self).in;
   }
 
   /** Whether this node has all that was written before. */
   get isWhole(): boolean {
-    return this.#standings.isWhole(this.#around.self);
+    return this.#standings.isWhole(this.around.self);
   }
 
   /** This node has missed nothing since that "in", nor before. All in reach hear of it, and nobody waits for that. */
   becameWhole(since: number): void {
-    this.#take([{ node: this.#around.self, whole: since }]);
+    this.#take([{ node: this.around.self, whole: since }]);
     for (const peer of this.#inReach()) void this.#tell(peer);
   }
 
   /** Resolves when nothing is under way here of the keys that `lead` leads. */
   handOver(lead: NodeId): Promise<void> {
-    return whenHandedOver(this.#around.world.timers, this.#leading(), (key) => this.#leadOfKey(key)?.id === lead);
+    return whenHandedOver(this.around.world.timers, this.leading(), (key) => this.#leadOfKey(key)?.id === lead);
   }
 
   /** Answers `QUERY_KIND.leads`. */
@@ -274,21 +273,19 @@ export class Leads implements KnowsLeads {
       return;
     }
     if (message.kind === 'owed') {
-      answer(encodeOwed(this.#around.owedTo(from)));
+      answer(encodeOwed(this.around.owedTo(from)));
       return;
     }
     this.#take(message.standings);
     const isKnown = message.isLast || message.members.equals(this.#digest());
     const noted = (): void => answer(encodeNote(this.#standings, this.#digest(), isKnown, this.#told.get(from) ?? 0));
     // What is known of the members has its effects at the end of the turn.
-    if (isKnown) this.#around.world.timers.endOfTurn(() => void this.handOver(from).then(noted));
+    if (isKnown) this.around.world.timers.endOfTurn(() => void this.handOver(from).then(noted));
     else noted();
   };
 
   #lookWhoIsWhole(): void {
-    const inReach = this.#inReach();
-    this.#areAllWhole =
-      this.#standings.isWhole(this.#around.self) && inReach.every((peer) => this.hasAll({ id: peer.id, peer }));
+    this.#areAllWhole = this.isWhole && this.#inReach().every((peer) => this.hasAll({ id: peer.id, peer }));
     this.#wholeAt = this.#stamp;
   }
 
@@ -300,7 +297,7 @@ export class Leads implements KnowsLeads {
   }
 
   #inReach(): Peer[] {
-    return [...this.#around.others.values()].filter((peer) => peer.reachable());
+    return [...this.around.others.values()].filter((peer) => peer.reachable());
   }
 
   /** Where no primary is in, any node may run what merges. */
@@ -311,7 +308,7 @@ export class Leads implements KnowsLeads {
 
   #areTold(): boolean {
     if (this.#hasStoodStill || this.#writtenAt !== this.#news) return false;
-    for (const peer of this.#around.others.values()) {
+    for (const peer of this.around.others.values()) {
       if (this.#isInReach(peer) && this.#told.get(peer.id) !== this.#news) return false;
     }
     return true;
@@ -320,7 +317,7 @@ export class Leads implements KnowsLeads {
   /** `linksMs`: so long it waits for its links after that. Without them it could lead nothing, and would not know whom it has to tell. */
   #comeInLater(ms: number, linksMs = NOTICE_MS): void {
     if (this.isStopped) return;
-    this.#comesIn ??= this.#around.world.timers.after(ms, () => {
+    this.#comesIn ??= this.around.world.timers.after(ms, () => {
       this.#comesIn = undefined;
       if (this.#staysOut()) this.#comeInLater(LOST_AGAIN_MS);
       else if (linksMs <= 0 || this.#awaited().length === 0) this.#comeIn();
@@ -331,7 +328,7 @@ export class Leads implements KnowsLeads {
   /** After a kill of all nodes it does not stay out: a stand-in would begin to read a long key, and hold up its return. */
   #comeInIfOthersLack(): void {
     const lacks = ({ id }: Peer): boolean => this.#standings.of(id).in > 0 && !this.#standings.isWhole(id);
-    if (![...this.#around.others.values()].some(lacks)) return;
+    if (![...this.around.others.values()].some(lacks)) return;
     this.#isOutSinceStart = false;
     this.#comesIn?.stop();
     this.#comesIn = undefined;
@@ -340,11 +337,11 @@ export class Leads implements KnowsLeads {
 
   /** The nodes to which a link should be on its way. */
   #awaited(): Peer[] {
-    return [...this.#around.others.values()].filter((peer) => !peer.reachable() && this.#standings.isIn(peer.id));
+    return [...this.around.others.values()].filter((peer) => !peer.reachable() && this.#standings.isIn(peer.id));
   }
 
   #comeIn(): void {
-    const { hybridClock, self } = this.#around;
+    const { hybridClock, self } = this.around;
     const { in: last, out } = this.#standings.of(self);
     this.#isOutSinceStart = false;
     this.#says({ node: self, in: Math.max(hybridClock.next(), last + 1, out + 1) });
@@ -370,31 +367,29 @@ export class Leads implements KnowsLeads {
     this.#stamp++;
     // It may have come in while its link was on trial. Nobody else tells it that it is out again.
     for (const id of changed) {
-      const peer = this.#around.others.get(id);
+      const peer = this.around.others.get(id);
       if (peer?.isOnTrial() === true && this.isOut(id)) void this.#tell(peer);
     }
-    if (!this.#standings.isIn(this.#around.self) && this.#timer !== undefined) {
-      this.#leading().revoke(() => true);
+    if (!this.#standings.isIn(this.around.self) && this.#timer !== undefined) {
+      this.leading().revoke(() => true);
       this.#comeInLater(COME_IN_MS);
     }
     // Where no link has come by then, only others reach the node, or it has died since.
     for (const peer of this.#awaited()) {
-      this.#around.world.timers.after(NOTICE_MS, () => void this.#lostLinks.lost(peer));
+      this.around.world.timers.after(NOTICE_MS, () => void this.#lostLinks.lost(peer));
     }
     this.#review();
   }
 
   /** Changes that wait to be led begin, or go to those who lead their keys now. */
   #review(): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const change of waiting) this.begin(change);
+    for (const change of this.#waiting.splice(0)) this.begin(change);
   }
 
   /** Resolves when all in reach know what this node knows. */
   #tellAll(): Promise<void> {
     if (this.#telling !== undefined) return this.#telling;
-    const limit = this.#around.world.timers.after(WAIT_TO_LEAD_MS, () => {
+    const limit = this.around.world.timers.after(WAIT_TO_LEAD_MS, () => {
       this.#isSlow = true;
       this.#review();
     });
@@ -408,7 +403,7 @@ export class Leads implements KnowsLeads {
   }
 
   async #tellThem(): Promise<void> {
-    const { others, world } = this.#around;
+    const { others, world } = this.around;
     for (;;) {
       const untold = [...others.values()].filter(
         (peer) => this.#isInReach(peer) && (this.#hasStoodStill || this.#told.get(peer.id) !== this.#news),
@@ -418,7 +413,7 @@ export class Leads implements KnowsLeads {
       const told = await Promise.all(untold.map((peer) => this.#tell(peer)));
       const areAll = told.every(Boolean);
       // As the others have done before they answered.
-      if (areAll && !this.isStopped && this.#writtenAt !== news) await this.#leading().whenCommitted();
+      if (areAll && !this.isStopped && this.#writtenAt !== news) await this.leading().whenCommitted();
       if (areAll) this.#writtenAt = news;
       if (this.isStopped) return;
       if (areAll && hasStoodStill && news === this.#news) this.#hasStoodStill = false;
@@ -430,17 +425,13 @@ export class Leads implements KnowsLeads {
 
   /** Returns whether the node knows now what this one knew, or can't be reached. */
   async #tell(peer: Peer): Promise<boolean> {
-    const { members, world } = this.#around;
+    const { members, world } = this.around;
     const news = this.#news;
     const told = this.#told.get(peer.id) ?? 0;
     for (let compared = 0; ; compared++) {
       const isLast = members === undefined || compared >= COMPARED_MAX;
-      const reply = await askAnyway(
-        this,
-        peer,
-        QUERY_KIND.leads,
-        encodeNote(this.#standings, this.#digest(), isLast, told),
-      );
+      const note = encodeNote(this.#standings, this.#digest(), isLast, told);
+      const reply = await askAnyway(this, peer, QUERY_KIND.leads, note);
       if (typeof reply === 'string') return !this.#isInReach(peer);
       const answer = readable(() => readLeadsMessage(reply));
       if (answer?.kind !== 'note') {
@@ -463,7 +454,7 @@ export class Leads implements KnowsLeads {
 
   /** By the name of its address. */
   #leadOfKey(name: string): Target | undefined {
-    const { placementOf, routes } = this.#around;
+    const { placementOf, routes } = this.around;
     const { db, key } = parseAddressName(name);
     return this.leadOf(placementOf(Address.of(db, bytesOfText(key), routes.partitionCount)));
   }
@@ -476,7 +467,7 @@ export class Leads implements KnowsLeads {
   }
 
   #digest(): Buffer {
-    return this.#around.members?.digest() ?? NO_DIGEST;
+    return this.around.members?.digest() ?? NO_DIGEST;
   }
 }
 

@@ -26,8 +26,6 @@ interface FindsOut {
 }
 
 export class LostLinks {
-  readonly #around: LinksAround;
-  readonly #standing: FindsOut;
   readonly #lost = new Set<NodeId>();
   /** The lost nodes about which the others have not answered yet. */
   readonly #unsure = new Set<NodeId>();
@@ -35,10 +33,10 @@ export class LostLinks {
   readonly #via = new Map<NodeId, Peer>();
   #isStopped = false;
 
-  constructor(around: LinksAround, standing: FindsOut) {
-    this.#around = around;
-    this.#standing = standing;
-  }
+  constructor(
+    private readonly around: LinksAround,
+    private readonly standing: FindsOut,
+  ) {}
 
   stop(): void {
     this.#isStopped = true;
@@ -47,7 +45,7 @@ export class LostLinks {
   /** HOT PATH. Who can pass something on to a node that this one can't reach. Undefined: nobody, or nobody need. */
   via(id: NodeId): Peer | undefined {
     const via = this.#via.get(id);
-    return via?.reachable() === true && this.#around.others.get(id)?.reachable() !== true ? via : undefined;
+    return via?.reachable() === true && this.around.others.get(id)?.reachable() !== true ? via : undefined;
   }
 
   /** Whether the link was lost so lately that nobody knows yet if others reach the node. */
@@ -61,8 +59,8 @@ export class LostLinks {
     if (this.#lost.has(id)) return;
     this.#lost.add(id);
     this.#unsure.add(id);
-    const { others, world, writersMin } = this.#around;
-    while (!peer.reachable() && others.get(id) === peer && this.#standing.isIn(id) && !this.#isStopped) {
+    const { others, world, writersMin } = this.around;
+    while (!peer.reachable() && others.get(id) === peer && this.standing.isIn(id) && !this.#isStopped) {
       const asked = [...others.values()].filter((other) => other.reachable());
       const answers = await Promise.all(asked.map((other) => asksFor(other, id)));
       this.#unsure.delete(id);
@@ -74,7 +72,7 @@ export class LostLinks {
       const inReach = [...others.values()].filter((other) => other.reachable());
       const areSure = inReach.every((other) => answers[asked.indexOf(other)] === false);
       if (areSure && inReach.length + 1 >= writersMin) {
-        this.#standing.isOut(id);
+        this.standing.isOut(id);
         break;
       }
       await new Promise<void>((resolve) => void world.timers.after(LOST_AGAIN_MS, resolve));
@@ -86,9 +84,9 @@ export class LostLinks {
 
   /** Whether that node answers this one soon. */
   async reaches(id: NodeId): Promise<boolean> {
-    const peer = this.#around.others.get(id);
+    const peer = this.around.others.get(id);
     if (peer?.reachable() !== true) return false;
-    const answer = await within(this.#around.world.timers, REACH_MS_MAX, ask(peer, QUERY_KIND.leads, encodeReach(id)));
+    const answer = await within(this.around.world.timers, REACH_MS_MAX, ask(peer, QUERY_KIND.leads, encodeReach(id)));
     return typeof answer !== 'string';
   }
 }

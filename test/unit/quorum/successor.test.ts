@@ -1,12 +1,8 @@
 import test from 'ava';
 import fc from 'fast-check';
+import type { VersioningDependencies } from '../../../cluster/quorum/dependencies.js';
 import { CLOCK_ENTRIES_LEFT_MAX } from '../../../cluster/quorum/limits.js';
-import {
-  encodeSuccessor,
-  isPlainReplacement,
-  type Minting,
-  type Successor,
-} from '../../../cluster/quorum/successor.js';
+import { isPlainReplacement, successorOf } from '../../../cluster/quorum/successor.js';
 import { type ActorId, actorBytes } from '../../../cluster/version/actor.js';
 import { decodeObject, encodeObject, objectFault } from '../../../cluster/version/codec.js';
 import { hasSeen, put, truncateClock, type VersionedObject } from '../../../cluster/version/object.js';
@@ -22,14 +18,25 @@ const anyCurrent = fc.option(reachableObject);
 const anyContext = fc.option(anyClock, { nil: undefined });
 const anyValues = fc.array(anyWritten, { minLength: 1, maxLength: 3 });
 
-function mintingFor(actor: ActorId, clockEntriesMax: number, members: ReadonlySet<ActorId>): Minting {
+function mintingFor(actor: ActorId, clockEntriesMax: number, members: ReadonlySet<ActorId>) {
   let counter = FIRST_COUNTER;
   return {
     actor: actorBytes(actor),
-    mint: () => counter++,
+    hybridClock: { next: () => counter++ },
     clockEntriesMax,
-    isMember: (id) => members.has(id),
+    isMember: (id: ActorId) => members.has(id),
   };
+}
+
+function encodeSuccessor(
+  current: Buffer | null,
+  context: ReadonlyMap<ActorId, number> | undefined,
+  written: readonly AnyWritten[],
+  minting: ReturnType<typeof mintingFor>,
+) {
+  const node = { ...minting, counters: { clock_truncations: 0 } } as unknown as VersioningDependencies;
+  const record = successorOf(node, current, context, written, minting.actor);
+  return { record, truncated: node.counters.clock_truncations > 0 };
 }
 
 /** What the model makes of the same put: the first value takes the context, the others stand beside it. */
@@ -97,7 +104,7 @@ test('a put leaves no more clock entries than allowed, but for those that name a
   );
 });
 
-function recordOf({ record }: Successor): Buffer {
+function recordOf({ record }: { record: Buffer | undefined }): Buffer {
   if (record === undefined) throw new Error('the put was refused');
   return record;
 }
@@ -140,7 +147,7 @@ test('a clock that merges have made too long is cut though the actor is in it', 
   const current = objectOfClock([a, 1], [b, 2], [c, 3], [d, 4]);
   const { record, truncated } = encodeSuccessor(current, undefined, [ONE], mintingFor(a, 2, new Set(ACTORS)));
   t.true(truncated);
-  t.deepEqual([...decodeObject(recordOf({ record, truncated })).clock.keys()].sort(), [a, d].sort());
+  t.deepEqual([...decodeObject(recordOf({ record })).clock.keys()].sort(), [a, d].sort());
 });
 
 test('a value replaces everything plainly where no clock has to be cut', (t) => {
