@@ -1,7 +1,6 @@
 /** Puts together what runs requests on keys: `routing/`, `executor/`, `collections/`, and the adapter in `compat/`. */
 
 import { answerSummaries } from './collections/answer-summaries.js';
-import type { SweepLocks } from './collections/background-work.js';
 import { LargeCollections } from './collections/large-collections.js';
 import { ONE_ROW_CACHE_SHARE } from './collections/limits.js';
 import type { CollectionOptions } from './collections/many-rows.js';
@@ -16,7 +15,6 @@ import { Executor } from './executor/executor.js';
 import { KeyReader } from './executor/key-reader.js';
 import { LockTable } from './executor/lock-table.js';
 import type { StrictKeys } from './executor/strict-keys.js';
-import { sweepLocks } from './executor/sweep-locks.js';
 import type { Peers } from './peers.js';
 import type { QuorumDependencies } from './quorum/dependencies.js';
 import type { Leading } from './quorum/eligibility/hand-over.js';
@@ -45,7 +43,6 @@ export class Core<S extends StrictKeys = StrictKeys> {
   readonly large: LargeCollections<Preloader>;
   readonly routing: SessionDependencies;
   readonly leading: Leading;
-  readonly sweepLocks: SweepLocks;
   readonly #around: BatchDependencies;
   readonly #grants: Grants;
 
@@ -73,7 +70,6 @@ export class Core<S extends StrictKeys = StrictKeys> {
     this.strict = strict;
     this.large = large;
     this.routing = { ...routing, batcher: new RequestBatcher(routing), strict, databases };
-    this.sweepLocks = sweepLocks(locking, executor);
     this.leading = {
       writes: quorum.writes,
       revoke: (isMeant) => table.revoke(isMeant),

@@ -428,9 +428,7 @@ export class ClusterNode {
       this.leadership,
       this.strict,
       // Without commands there are no collections, and rows of elements are rows like others.
-      ...(options.commands === undefined
-        ? []
-        : [new ElementSweep(quorum, core.large, core.sweepLocks, this.#governor)]),
+      ...(options.commands === undefined ? [] : [new ElementSweep(quorum, core.large, core.routing, this.#governor)]),
       new CatchUp({
         timers: world.timers,
         leads: this.#leads,

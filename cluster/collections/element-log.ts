@@ -22,9 +22,6 @@ interface Entry {
 }
 
 export class ElementLog {
-  source: DotSource;
-  /** Whether written values are copied. A value that stays in memory must not keep the request's buffer alive. */
-  readonly copiesValues: boolean;
   /** The dot of the latest write. */
   lastDot: Dot | undefined;
   /** Increases with every write and rollback. */
@@ -38,10 +35,11 @@ export class ElementLog {
   #dot: Dot | undefined;
   #entries: Entry[] = [];
 
-  constructor(source: DotSource, copiesValues = false) {
-    this.source = source;
-    this.copiesValues = copiesValues;
-  }
+  constructor(
+    public source: DotSource,
+    /** Whether written values are copied. A value that stays in memory must not keep the request's buffer alive. */
+    readonly copiesValues = false,
+  ) {}
 
   /** The dot of the running command. */
   get dot(): Dot {

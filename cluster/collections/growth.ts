@@ -8,7 +8,7 @@
 
 import type { Failure } from '../failure.js';
 import { inParts } from '../in-parts.js';
-import { sleep } from '../ports/timers.js';
+import { endOfTick, sleep } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { beforeWriting } from '../quorum/outcome.js';
 import type { Policy, RowPut, RowsToWrite } from '../quorum/row-put.js';
@@ -72,28 +72,18 @@ export interface Grown {
 }
 
 export class Growth {
-  readonly #quorum: QuorumDependencies;
-  readonly #source: RowSource;
-  readonly #target: RowsToWrite;
-  readonly #keepAlive: () => void;
-
   /** `keepAlive` is called at every step. */
   constructor(
-    quorum: QuorumDependencies,
-    source: RowSource,
-    target: RowsToWrite,
-    keepAlive: () => void = () => undefined,
-  ) {
-    this.#quorum = quorum;
-    this.#source = source;
-    this.#target = target;
-    this.#keepAlive = keepAlive;
-  }
+    private readonly quorum: QuorumDependencies,
+    private readonly source: RowSource,
+    private readonly target: RowsToWrite,
+    private readonly keepAlive: () => void = () => undefined,
+  ) {}
 
   /** Writes the rows, and resolves to the header. After a failure nothing of the batch is visible. `dot` is a new dot of the key. */
   async grow(growing: Growing, dot: Dot): Promise<Grown | Failure> {
     const { address, type, clock, committed } = growing;
-    const stored = await this.#target.seen();
+    const stored = await this.target.seen();
     if ('code' in stored) return beforeWriting(stored);
     const superseded = supersededRows(growing.keyClock, clock, stored);
     const kept = await this.#keptElements(growing, superseded);
@@ -143,9 +133,9 @@ export class Growth {
       if (some.length === OPENED_AT_ONCE) await this.#pause();
     }
     const rows = old.map(({ name }) => address.element(name));
-    const failure = await this.#source.load(rows);
+    const failure = await this.source.load(rows);
     const keepsDot = (element: Element, at: number): boolean => {
-      const stored = this.#source.peek(rows[at]);
+      const stored = this.source.peek(rows[at]);
       return !stored || !isSwept(stored, element, superseded);
     };
     return failure ?? old.filter(keepsDot);
@@ -153,10 +143,10 @@ export class Growth {
 
   /** The deletions of the rows that `clock` has seen, except those with the `kept` names. */
   async #deletions(address: Address, clock: VersionVector, kept: ReadonlySet<string>): Promise<FinalRow[] | Failure> {
-    const mint = sweepCounters(this.#quorum.hybridClock);
+    const mint = sweepCounters(this.quorum.hybridClock);
     const deletions: FinalRow[] = [];
-    for (let from: string | undefined = ''; from !== undefined; this.#keepAlive()) {
-      const rows: Awaited<ReturnType<RowSource['read']>> = await this.#source.read({
+    for (let from: string | undefined = ''; from !== undefined; this.keepAlive()) {
+      const rows: Awaited<ReturnType<RowSource['read']>> = await this.source.read({
         from,
         most: OPENED_AT_ONCE,
         isShown: true,
@@ -199,18 +189,18 @@ export class Growth {
 
   /** Retries, because the rows are final. A failure says that nothing was written, since no reader can see a difference. */
   async #put(rows: readonly RowPut[], loose: Policy['loose']): Promise<Failure | undefined> {
-    let failure = await this.#target.put(rows, loose);
+    let failure = await this.target.put(rows, loose);
     for (let tries = 1; failure !== undefined && tries < NEW_TRIES_MAX; tries++) {
-      await sleep(this.#quorum.world.timers, NEW_AGAIN_MS);
-      failure = await this.#target.put(rows, loose);
+      await sleep(this.quorum.world.timers, NEW_AGAIN_MS);
+      failure = await this.target.put(rows, loose);
     }
     if (failure?.code === 'WriteQuorumNotMet') return { ...failure, attempted: false };
     return failure?.code === 'OutcomeUnknown' ? NOT_IN_TIME : failure && beforeWriting(failure);
   }
 
   #pause(): Promise<void> {
-    this.#keepAlive();
-    return new Promise((resolve) => this.#quorum.world.timers.endOfTurn(resolve));
+    this.keepAlive();
+    return endOfTick(this.quorum.world.timers);
   }
 }
 

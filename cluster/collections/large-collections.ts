@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import type { ChangedRows } from '../census/changed-rows.js';
 import type { Summary } from '../census/tally.js';
 import type { Failure } from '../failure.js';
+import { endOfTick } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
@@ -33,7 +34,6 @@ import type { CollectionOptions } from './many-rows.js';
 import { ManyRows } from './many-rows.js';
 import { ManyRowsCache } from './many-rows-cache.js';
 import { OneRow } from './one-row.js';
-import { Remains } from './remains.js';
 import type { LoaderOptions } from './row-loader.js';
 import { isCounted, TOO_MANY } from './row-loader.js';
 import type { RowSource } from './row-source.js';
@@ -61,7 +61,8 @@ export class LargeCollections<P extends Preloading = Preloading> {
   readonly agreement: Agreement;
   readonly cache: ManyRowsCache;
   readonly preloader: P;
-  readonly remains = new Remains();
+  /** Deleted collections whose rows the sweep removes first, by address name and oldest first. */
+  readonly remains = new Map<string, Address>();
   readonly #quorum: QuorumDependencies;
   readonly #scans: ScansByName;
   /** The row names of collections that have just grown. Loading them by name skips the rows that deleted ones have left. */
@@ -86,7 +87,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
   /** A collection with nothing loaded yet. */
   create(
     { address, held, leaderRows }: Pick<LargeKey, 'address' | 'held'> & Partial<Pick<LargeKey, 'leaderRows'>>,
-    pause: LoaderOptions['pause'] = () => this.#yield(),
+    pause: LoaderOptions['pause'] = () => endOfTick(this.#quorum.world.timers),
     changed?: ChangedRows,
   ): ManyRows {
     const { commands, loadedElementsMax: elementsMax } = this.options;
@@ -341,7 +342,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
       const state = rows.belongsTo(held, replica.elements) ? rows.refresh(held.nowMs) : 'lost';
       replica.lots.letGo(loaded);
       if (state !== 'more') return state === 'current';
-      if (rows.changed.size >= GIVEN_AT_ONCE) await this.#yield();
+      if (rows.changed.size >= GIVEN_AT_ONCE) await endOfTick(this.#quorum.world.timers);
       loaded = rows
         .nextChanged()
         .map((name) => rows.address.element(name))
@@ -378,10 +379,6 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const count = rows.runs === undefined ? rows.size : rows.runs.size + rows.loader.unloadedCount;
     rows.isFull = count > this.options.loadedElementsMax * FULL_SHARE;
     return rows;
-  }
-
-  #yield(): Promise<undefined> {
-    return new Promise((resolve) => this.#quorum.world.timers.endOfTurn(() => resolve(undefined)));
   }
 }
 

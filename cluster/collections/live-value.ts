@@ -5,10 +5,6 @@ import type { DataType, ScanStep } from './data-type.js';
 import type { ElementChanges, ElementLog } from './element-log.js';
 
 export abstract class LiveValue {
-  readonly type: DataType;
-  /** The object of the data type, on which commands work. */
-  readonly value: unknown;
-  readonly log: ElementLog;
   /** Whether a list, a stream or an array is too large for this node's memory to grow further. */
   isFull = false;
   /** The steps of scans by name, by cursor. */
@@ -16,11 +12,12 @@ export abstract class LiveValue {
   /** Set if only a sample of the elements is loaded. */
   estimatedSize: number | undefined;
 
-  constructor(type: DataType, value: unknown, log: ElementLog) {
-    this.type = type;
-    this.value = value;
-    this.log = log;
-  }
+  constructor(
+    readonly type: DataType,
+    /** The object of the data type, on which commands work. */
+    readonly value: unknown,
+    readonly log: ElementLog,
+  ) {}
 
   get isMissing(): boolean {
     return this.type.isMissing(this.value);

@@ -9,20 +9,17 @@ import { CHEAP_ELEMENTS_MAX, OPEN_ELEMENT_BYTES, OPEN_IDLE_MS, OPEN_SHARE_MAX } 
 import type { ManyRows } from './many-rows.js';
 
 export class ManyRowsCache {
-  readonly #replica: Replica;
-  readonly #clock: Clock;
-  readonly #elementsMax: number;
   /** By address name, the least recently used first. */
   readonly #entries = new Map<string, ManyRows>();
   #elements = 0;
   #peakElements = 0;
 
   /** `elementsMax`: how many elements fit in this node's memory. */
-  constructor(replica: Replica, clock: Clock, elementsMax: number) {
-    this.#replica = replica;
-    this.#clock = clock;
-    this.#elementsMax = elementsMax;
-  }
+  constructor(
+    private readonly replica: Replica,
+    private readonly clock: Clock,
+    private readonly elementsMax: number,
+  ) {}
 
   get elements(): number {
     return this.#elements;
@@ -67,26 +64,26 @@ export class ManyRowsCache {
 
   /** Drops the least recently used collections until `count` more elements fit. */
   makeRoom(count: number): void {
-    const idleMax = (this.#replica.memoryBytesMax * OPEN_SHARE_MAX) / OPEN_ELEMENT_BYTES;
-    if (this.#elements + count <= Math.min(idleMax, this.#elementsMax)) return;
-    const nowMs = this.#clock.nowMs();
+    const idleMax = (this.replica.memoryBytesMax * OPEN_SHARE_MAX) / OPEN_ELEMENT_BYTES;
+    if (this.#elements + count <= Math.min(idleMax, this.elementsMax)) return;
+    const nowMs = this.clock.nowMs();
     for (const rows of this.#entries.values()) {
-      if (this.#elements + count <= Math.min(idleMax, this.#elementsMax)) break;
+      if (this.#elements + count <= Math.min(idleMax, this.elementsMax)) break;
       // Dropping a long collection that is in use would only have it loaded again.
       const isCheap = nowMs - (rows.idleSinceMs ?? nowMs) > OPEN_IDLE_MS || rows.charged < CHEAP_ELEMENTS_MAX;
-      if (isCheap || this.#elements + count > this.#elementsMax) this.remove(rows.address);
+      if (isCheap || this.#elements + count > this.elementsMax) this.remove(rows.address);
     }
   }
 
   /** Drops collections whose keys are gone, and notes which are unused. Called periodically. */
   tidy(): void {
-    const replica = this.#replica;
+    const replica = this.replica;
     for (const rows of this.#entries.values()) {
       const { address } = rows;
       const head = replica.peek(address);
       const isGone = head === null || (head !== undefined && newestKind(head) !== LARGE);
       if (isGone || replica.elements.knownSummary(address)?.count === 0) this.remove(address);
-      rows.idleSinceMs ??= this.#clock.nowMs();
+      rows.idleSinceMs ??= this.clock.nowMs();
     }
     this.makeRoom(0);
   }

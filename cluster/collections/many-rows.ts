@@ -37,18 +37,14 @@ export interface DirtyRow {
 }
 
 export class ManyRows extends LiveValue {
-  readonly address: Address;
   /** The value of the header, and its decoded form. */
   readonly headValue: Buffer;
   readonly head: LargeHead;
   readonly flushedUpTo: number;
-  readonly source: RowSource;
   readonly loader: RowLoader;
   /** Set for a list or a stream. */
   readonly runs: ElementRuns | undefined;
   readonly expiries = new ElementExpiries();
-  /** The rows that have changed at the local replica since they were loaded. */
-  readonly changed: ChangedRows;
   /**
    * Set if other replicas were only compared on the elements that are loaded by name. With `lookups` the local rows are not counted
    * either.
@@ -66,22 +62,20 @@ export class ManyRows extends LiveValue {
 
   constructor(
     type: DataType,
-    address: Address,
+    readonly address: Address,
     held: KeyHeld,
-    source: RowSource,
+    readonly source: RowSource,
     options: Pick<LoaderOptions, 'elementsMax' | 'pause'>,
-    changed = new ChangedRows(),
+    /** The rows that have changed at the local replica since they were loaded. */
+    readonly changed = new ChangedRows(),
   ) {
     const log = new ElementLog(NO_DOTS, true);
     super(type, type.open(held, log), log);
     assert(held.newest !== undefined, 'a collection has no header');
-    this.address = address;
     this.headValue = Buffer.from(held.newest.value);
     this.head = decodeHead(this.headValue);
     this.flushedUpTo = held.flushedUpTo;
-    this.source = source;
     this.runs = ElementRuns.of(this.head.type);
-    this.changed = changed;
     this.loader = new RowLoader(this, { ...options, nowMs: held.nowMs, flushedUpTo: held.flushedUpTo });
   }
 

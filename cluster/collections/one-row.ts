@@ -81,14 +81,11 @@ interface CachedRow {
 
 /** An entry is used only if the key's object is still the same, so other writes to the replica need not invalidate it. */
 export class OneRowCache {
-  readonly #bytesMax: () => number;
   /** By address name, the oldest first. A hot entry that is evicted is only decoded once more. */
   readonly #entries = new Map<string, CachedRow>();
   #bytes = 0;
 
-  constructor(bytesMax: () => number) {
-    this.#bytesMax = bytesMax;
-  }
+  constructor(private readonly bytesMax: () => number) {}
 
   get bytes(): number {
     return this.#bytes;
@@ -125,14 +122,14 @@ export class OneRowCache {
       entry.object = object;
       entry.bytes = bytes;
     }
-    if (this.#bytes > this.#bytesMax()) this.#trim();
+    if (this.#bytes > this.bytesMax()) this.#trim();
   }
 
   #trim(): void {
     for (const [oldest, { bytes }] of this.#entries) {
       this.#entries.delete(oldest);
       this.#bytes -= bytes;
-      if (this.#bytes <= this.#bytesMax() * CACHE_TRIMMED_SHARE) return;
+      if (this.#bytes <= this.bytesMax() * CACHE_TRIMMED_SHARE) return;
     }
   }
 }

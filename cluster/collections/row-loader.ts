@@ -78,18 +78,16 @@ interface LoadTarget extends Pick<LiveValue, 'take' | 'estimatedSize'> {
 
 /** After a failure the value must be discarded. */
 export class RowLoader {
-  readonly #rows: LoadTarget;
-  readonly #options: LoaderOptions;
   #unloaded: Unloaded | undefined;
   /** The rows that were loaded by name, also absent ones. Undefined: it is not loaded by name. */
   #named: Set<string> | undefined;
   /** Elements that the value gets next. */
   readonly #pending = new Map<string, Element>();
 
-  constructor(rows: LoadTarget, options: LoaderOptions) {
-    this.#rows = rows;
-    this.#options = options;
-  }
+  constructor(
+    private readonly rows: LoadTarget,
+    private readonly options: LoaderOptions,
+  ) {}
 
   get unloadedCount(): number {
     return this.#unloaded?.count ?? 0;
@@ -122,7 +120,7 @@ export class RowLoader {
 
   /** Starts with none of `count` elements. False: the collection must be loaded whole, or is short enough to be. */
   beginByName(count: number): boolean {
-    const { head, runs, source } = this.#rows;
+    const { head, runs, source } = this.rows;
     if (runs !== undefined || count < source.wholeBelow || someWait(source.clock(), head)) return false;
     this.#named = new Set();
     this.#unloaded = { from: '', to: undefined, count, reach: 0, rowShare: 1 };
@@ -134,7 +132,7 @@ export class RowLoader {
   takeNamed(names: Iterable<string>): string[] {
     const [named, unloaded] = [this.#named, this.#unloaded];
     assert(named !== undefined && unloaded !== undefined, 'the collection is not loaded by name');
-    const { address, head, source } = this.#rows;
+    const { address, head, source } = this.rows;
     const absent: string[] = [];
     for (const name of names) {
       if (named.has(name)) continue;
@@ -146,7 +144,7 @@ export class RowLoader {
       this.#addRow(name, Buffer.from(object));
     }
     this.#flush();
-    this.#rows.setGap({ from: '', to: '', count: unloaded.count });
+    this.rows.setGap({ from: '', to: '', count: unloaded.count });
     return absent;
   }
 
@@ -154,7 +152,7 @@ export class RowLoader {
   async loadAll(): Promise<Failure | undefined> {
     const read = await this.#read({ most: ALL });
     if ('code' in read) return read;
-    if (this.#named !== undefined) this.#rows.setGap(undefined);
+    if (this.#named !== undefined) this.rows.setGap(undefined);
     this.#named = undefined;
     this.#unloaded = undefined;
     return undefined;
@@ -162,8 +160,8 @@ export class RowLoader {
 
   /** Undefined: the collection must be loaded whole, or is short enough to be. */
   loadEnds(): Promise<Failure | undefined> | undefined {
-    const { runs, source } = this.#rows;
-    const extent = runs && source.extent(this.#options.flushedUpTo);
+    const { runs, source } = this.rows;
+    const extent = runs && source.extent(this.options.flushedUpTo);
     if (extent === undefined || extent.elements < source.wholeBelow) return undefined;
     const { elements, rows, reach } = extent;
     this.#unloaded = { from: '', to: undefined, count: elements, reach, rowShare: rows / elements };
@@ -171,7 +169,7 @@ export class RowLoader {
   }
 
   async #loadEnds(unloaded: Unloaded): Promise<Failure | undefined> {
-    if (this.#rows.head.type === 'stream') {
+    if (this.rows.head.type === 'stream') {
       // A stream always needs its metadata, groups and pending entries.
       for (const range of [{ to: STREAM_ENTRY }, { from: AFTER_ENTRIES }]) {
         const read = await this.#read({ ...range, most: ALL, isShown: true });
@@ -180,7 +178,7 @@ export class RowLoader {
       }
       [unloaded.from, unloaded.to] = [STREAM_ENTRY, AFTER_ENTRIES];
     }
-    return this.loadMore('both', this.#rows.source.atEachEnd);
+    return this.loadMore('both', this.rows.source.atEachEnd);
   }
 
   /** Loads about `count` more elements at a side of the gap. */
@@ -200,7 +198,7 @@ export class RowLoader {
     const unloaded = this.#unloaded;
     // Only the rows themselves prove that nothing is left.
     if (unloaded !== undefined && unloaded.count <= 0) return this.loadMore('front', ALL);
-    this.#rows.setGap(
+    this.rows.setGap(
       unloaded && { from: unloaded.from, to: beyond(unloaded.to ?? '', unloaded.reach), count: unloaded.count },
     );
     return undefined;
@@ -208,23 +206,23 @@ export class RowLoader {
 
   /** Loads a few elements from both ends of `rowCount` rows, and estimates the size. False: these rows hold no element. */
   async loadSample(rowCount: number): Promise<boolean | Failure> {
-    const { head, source } = this.#rows;
+    const { head, source } = this.rows;
     const objects = new Map<string, ObjectBytes>();
     for (const isBack of [false, true]) {
       const rows = await source.read({ most: SAMPLE_ROWS / 2, isBack, isShown: true });
       if ('code' in rows) return rows;
       for (const { name, object } of isBack ? rows.reverse() : rows) objects.set(name, object);
     }
-    const all = [...objects].flatMap(([name, object]) => elementsIn(name, object, head, this.#options.nowMs).elements);
+    const all = [...objects].flatMap(([name, object]) => elementsIn(name, object, head, this.options.nowMs).elements);
     if (all.length === 0) return false;
     const sample = all.filter((_, at) => at % Math.ceil(all.length / SAMPLE_ROWS) === 0);
-    this.#rows.take(new Map(sample.map((element) => [element.name, element])));
-    this.#rows.estimatedSize = Math.round((rowCount * all.length) / objects.size);
+    this.rows.take(new Map(sample.map((element) => [element.name, element])));
+    this.rows.estimatedSize = Math.round((rowCount * all.length) / objects.size);
     return true;
   }
 
   async #read(range: ElementRange): Promise<Read | Failure> {
-    const { runs, source } = this.#rows;
+    const { runs, source } = this.rows;
     let [rest, count] = [range, 0];
     for (;;) {
       const most = Math.min(rest.most, OPENED_AT_ONCE);
@@ -234,9 +232,9 @@ export class RowLoader {
         if (this.hasNamed(name)) continue;
         count += this.#addRow(name, object);
         if (this.#pending.size < GIVEN_AT_ONCE) continue;
-        if ((runs?.size ?? count) > this.#options.elementsMax) return TOO_MANY;
+        if ((runs?.size ?? count) > this.options.elementsMax) return TOO_MANY;
         this.#flush();
-        const stop = await this.#options.pause();
+        const stop = await this.options.pause();
         if (stop !== undefined) return stop;
       }
       const last = rows.length < most ? undefined : rows[most - 1].name;
@@ -250,9 +248,9 @@ export class RowLoader {
 
   /** Returns the number of elements in the row. */
   #addRow(name: string, object: ObjectBytes): number {
-    const { nowMs, flushedUpTo } = this.#options;
-    const read = elementsIn(name, object, this.#rows.head, nowMs);
-    this.#rows.runs?.add(name, read);
+    const { nowMs, flushedUpTo } = this.options;
+    const read = elementsIn(name, object, this.rows.head, nowMs);
+    this.rows.runs?.add(name, read);
     // A flush may have removed only a part of a run.
     for (const element of read.elements)
       if (element.dot.counter > flushedUpTo) this.#pending.set(element.name, element);
@@ -261,8 +259,8 @@ export class RowLoader {
 
   #flush(): void {
     if (this.#pending.size === 0) return;
-    this.#rows.take(this.#pending);
-    this.#rows.expiries.add(this.#pending.values());
+    this.rows.take(this.#pending);
+    this.rows.expiries.add(this.#pending.values());
     this.#pending.clear();
   }
 }

@@ -22,15 +22,13 @@ interface Place {
 }
 
 export class ScansByName {
-  readonly #replica: Replica;
-  readonly #random: Random;
   /** By cursor. The oldest comes first. */
   readonly #places = new Map<number, Place>();
 
-  constructor(replica: Replica, random: Random) {
-    this.#replica = replica;
-    this.#random = random;
-  }
+  constructor(
+    private readonly replica: Replica,
+    private readonly random: Random,
+  ) {}
 
   /** Whether `read` can do it. */
   takes({ name }: Address, { cursor, count }: ScanAsked): boolean {
@@ -50,11 +48,10 @@ export class ScansByName {
       if (steps.has(cursor)) continue;
       if (cursor !== 0 && place === undefined) return undefined;
       const from = place?.from ?? '';
-      const rows = await this.#replica.elements.read(address, { from, most: count + 1, isShown: true });
+      const rows = await this.replica.elements.read(address, { from, most: count + 1, isShown: true });
       for (const { name } of rows.slice(0, count)) names.push(name);
       const to = rows.at(count)?.name;
-      const next =
-        to === undefined ? 0 : NAME_CURSOR_MIN + this.#random.bytes(CURSOR_BYTES).readUIntLE(0, CURSOR_BYTES);
+      const next = to === undefined ? 0 : NAME_CURSOR_MIN + this.random.bytes(CURSOR_BYTES).readUIntLE(0, CURSOR_BYTES);
       if (to !== undefined) this.#places.set(next, { owner: address.name, from: to, before: cursor });
       if (place !== undefined) this.#places.delete(place.before);
       steps.set(cursor, { from, to, next });

@@ -17,30 +17,27 @@ import type { LockedKey } from './locked-key.js';
 import { Slot } from './slot.js';
 
 export class Assumptions {
-  readonly #quorum: QuorumDependencies;
   /** By address name. */
   readonly #slots = new Map<string, Slot>();
   /** The actors that leaders have granted for missing keys. */
   readonly #actors = new Map<NodeId, Buffer>();
 
-  constructor(quorum: QuorumDependencies) {
-    this.#quorum = quorum;
-  }
+  constructor(private readonly quorum: QuorumDependencies) {}
 
   /** Undefined: nothing can be assumed. */
   assume(address: Address): Slot | undefined {
     const known = this.#slots.get(address.name);
     if (known !== undefined) return known;
-    const { hybridClock, replica } = this.#quorum;
+    const { hybridClock, replica } = this.quorum;
     const held = replica.peek(address) ?? null;
-    const leader = leaderOf(this.#quorum, address);
+    const leader = leaderOf(this.quorum, address);
     const actor = leader && this.#probableActor(leader, held);
     // Element rows must be compared with the leader's first.
     if (leader === undefined || actor === undefined || (held !== null && mayHaveRows(held))) return undefined;
     const object = held && Buffer.from(objectAlone(held));
     if (object !== null) hybridClock.observe(highestCounter(object));
     const absentEpoch = epochOfFlush(replica.flushedUpTo(address.db));
-    const slot = new Slot(this.#quorum, { address, object, actor, absentEpoch }, leader, true);
+    const slot = new Slot(this.quorum, { address, object, actor, absentEpoch }, leader, true);
     slot.isAssumed = true;
     this.#slots.set(address.name, slot);
     return slot;
@@ -67,7 +64,7 @@ export class Assumptions {
   }
 
   #probableActor({ id, peer }: Target, held: ObjectBytes | null): Buffer | undefined {
-    if (peer === undefined) return Buffer.from(this.#quorum.replica.mintingActor(held));
+    if (peer === undefined) return Buffer.from(this.quorum.replica.mintingActor(held));
     const greeted = peer.actor();
     const present = this.#actors.get(id) ?? (greeted && actorBytes(greeted));
     if (present === undefined || held === null || siblingCount(held) === 0) return present;

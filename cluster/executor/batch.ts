@@ -18,11 +18,8 @@ import { beforeWriting } from '../quorum/outcome.js';
 import { counterDatedBack } from '../quorum/successor.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { TOMBSTONE } from '../updates/held.js';
 import type { ObjectBytes } from '../version/codec.js';
-import { siblingsIn } from '../version/codec.js';
 import type { Written } from '../version/encoded.js';
-import { foldSiblings } from '../version/folded.js';
 import type { VersionVector } from '../version/object.js';
 import { Assumptions } from './assumptions.js';
 import { COMMIT_MS_MAX, RENEW_MS, TRANSACTION_KEYS_MAX } from './limits.js';
@@ -30,7 +27,6 @@ import type { LockDependencies } from './lock-set.js';
 import { LockSet } from './lock-set.js';
 import type { LockedKey, LockRequest, WantedKey } from './locked-key.js';
 import { LEADER_GONE } from './locked-key.js';
-import { tidiedValue } from './one-value.js';
 import type { RemoteLeaders, RemoteLocks } from './remote-leaders.js';
 import { Slot } from './slot.js';
 import type { StrictTransaction } from './strict-keys.js';
@@ -63,7 +59,6 @@ interface LeaderPart {
 }
 
 export class Batch {
-  readonly around: BatchDependencies;
   /** By address name. */
   readonly slots = new Map<string, Slot>();
   #locks: LockSet | undefined;
@@ -72,8 +67,6 @@ export class Batch {
   strict: StrictTransaction | undefined;
   /** Every leader that was asked for locks, unless `remote` is undefined. */
   readonly leaders = new Map<NodeId, Target>();
-  /** Whether it is the batch of the running tick. */
-  readonly #isOfTick: boolean;
   readonly #undo: Undo[] = [];
   #assumptions: Assumptions | undefined;
   /** The keyspace of the first key that was locked without waiting. */
@@ -83,10 +76,11 @@ export class Batch {
   #renewedUs: number;
   #confirmedUs: number;
 
-  constructor(around: BatchDependencies, isOfTick = false) {
-    this.around = around;
-    this.#isOfTick = isOfTick;
-
+  constructor(
+    readonly around: BatchDependencies,
+    /** Whether it is the batch of the running tick. */
+    private readonly isOfTick = false,
+  ) {
     if (isOfTick) around.table.tick = { keys: this.slots, adopt: (address) => this.locks.adopt(address) };
     this.#startedUs = this.#renewedUs = this.#confirmedUs = around.quorum.world.clock.monotonicUs();
   }
@@ -110,7 +104,7 @@ export class Batch {
   /** Releases the local locks of a batch that has written nothing that this replica lacks. */
   unlock(): void {
     if (this.isInTick) this.around.table.tick = undefined;
-    (this.#isOfTick ? this.#locks : this.locks)?.unlock();
+    (this.isOfTick ? this.#locks : this.locks)?.unlock();
   }
 
   /** Locks a key without waiting, if this node is its only replica and has it in memory. */
@@ -134,7 +128,7 @@ export class Batch {
       return undefined;
     // Unrelated jobs share the batch of a tick, and none should wait for another's stronger durability.
     this.#keyspace ??= keyspace;
-    if (this.#isOfTick && keyspace.durability !== this.#keyspace.durability) return undefined;
+    if (this.isOfTick && keyspace.durability !== this.#keyspace.durability) return undefined;
     return quorum.leads.leads(placement) ? placement.targets[0] : undefined;
   }
 
@@ -250,20 +244,8 @@ export class Batch {
 
   /** A strict key has one value, and expires through a deletion that is committed like any write. */
   tidyStrict(slot: Slot): Failure | undefined {
-    const { counters, world } = this.around.quorum;
-    const nowMs = world.clock.nowMs();
-    const { object, key } = slot;
-    if (object === null || slot.oneRow?.isChanged === true) return undefined;
-    // All fields of a many-row hash have expired.
-    const isEmptied = object === key.object && key.summary?.count === 0 && slot.manyRows?.isMissing !== false;
-    const written = isEmptied ? TOMBSTONE : tidiedValue(object, nowMs);
-    if (written === undefined) return undefined;
-    const values = object === key.object ? foldSiblings(siblingsIn(object), nowMs).length : 1;
-    if (values > 1) {
-      counters.strict_siblings_settled++;
-      world.log.warn({ key: key.address.key, values }, 'a strict key had siblings: the newest stays');
-    }
-    return this.replace(slot, written);
+    const written = this.strict?.tidied(slot);
+    return written && this.replace(slot, written);
   }
 
   /** To be called again and again by a job that takes long, so that other leaders keep its locks. */
@@ -326,7 +308,7 @@ export class Batch {
   #hasSameLeaders(): boolean {
     if (this.#locks?.isEnded === true) return false;
     // The only replica of a key is always its leader.
-    if (this.#isOfTick) return true;
+    if (this.isOfTick) return true;
     for (const { address, leader } of this.slots.values()) {
       if (leaderOf(this.around.quorum, address)?.id !== leader.id) return false;
     }
@@ -378,7 +360,7 @@ export class Batch {
     for (const [at, key] of granted.keys.entries()) {
       const slot = this.#addSlot(key, leader, wanted[at].reads);
       if (peer !== undefined && wanted[at].rows === 'asked') slot.leaderRows = remote?.rowsAt(peer, key);
-      const failure = this.strict === undefined || slot.isAssumed ? undefined : this.tidyStrict(slot);
+      const failure = slot.isAssumed ? undefined : this.tidyStrict(slot);
       if (failure !== undefined) return failure;
     }
     return undefined;

@@ -49,12 +49,9 @@ const TOO_SLOW: Failure = { code: 'Overloaded', reason: 'the transaction took to
 type Done = (failure: Failure | undefined) => void;
 
 export class Commit {
-  readonly #batch: Batch;
   /** Whether every job has one key, so that no rows need to be written together. */
   readonly #isSeparable: boolean;
   readonly #jobCount: number;
-  readonly #done: Done;
-  readonly #unlocked: () => void;
   /** The final rows, and for each its slot. */
   readonly #rows: FinalRow[] = [];
   readonly #slots: Slot[] = [];
@@ -67,20 +64,22 @@ export class Commit {
    * `done` is called once; unless the failure says otherwise,
    * nothing was written. `unlocked` is called if the next batch on these keys can start before that.
    */
-  constructor(batch: Batch, jobs: readonly Job[], done: Done, unlocked: () => void = () => undefined) {
-    this.#batch = batch;
+  constructor(
+    private readonly batch: Batch,
+    jobs: readonly Job[],
+    private readonly done: Done,
+    private readonly unlocked: () => void = () => undefined,
+  ) {
     this.#isSeparable = jobs.every(({ address }) => address !== undefined);
     this.#jobCount = jobs.length;
-    this.#done = done;
-    this.#unlocked = unlocked;
   }
 
   start(): void {
-    const batch = this.#batch;
+    const batch = this.batch;
     const { quorum } = batch.around;
     const slow: Slot[] = [];
     for (const slot of batch.slots.values()) {
-      const result = (batch.strict && batch.tidyStrict(slot)) ?? this.#encode(slot);
+      const result = batch.tidyStrict(slot) ?? this.#encode(slot);
       if (result === 'slow') slow.push(slot);
       else if (result !== undefined) {
         this.#abort(result);
@@ -100,7 +99,7 @@ export class Commit {
   }
 
   async #finish(slow: readonly Slot[]): Promise<void> {
-    const batch = this.#batch;
+    const batch = this.batch;
     for (const slot of slow) {
       const { manyRows } = slot;
       const isStepwise = slot.isManyRows && manyRows !== undefined && manyRows.log.length > 0;
@@ -121,20 +120,20 @@ export class Commit {
     this.#checkIn(false);
     const leaders = [...batch.leaders.values()];
     if (batch.locks.names.length === 0 && strict !== undefined) batch.locks.unlock();
-    if (strict !== undefined) return this.#done(await strict.commit(leaders, this.#rows));
+    if (strict !== undefined) return this.done(await strict.commit(leaders, this.#rows));
     const parts = leaders.map((leader) => ({
       leader,
       rows: this.#rows.filter((_, at) => this.#slots[at].leader.id === leader.id),
     }));
-    this.#done(await remote.commit(parts));
+    this.done(await remote.commit(parts));
   }
 
   #writeLocally(): void {
-    const { around } = this.#batch;
+    const { around } = this.batch;
     const rows = this.#rows;
     // The many rows of one command are a bulk write, which should not push other keys out of memory.
     const isBulk = this.#isSeparable && rows.length >= this.#jobCount * LOT_ROWS_MIN;
-    const alone = isBulk ? undefined : durabilityAlone(around.quorum, this.#batch.slots.values());
+    const alone = isBulk ? undefined : durabilityAlone(around.quorum, this.batch.slots.values());
     const refusal = this.#refusal(!this.#isSeparable && alone === undefined);
     if (refusal !== undefined || rows.length === 0) {
       this.#abort(refusal);
@@ -142,12 +141,12 @@ export class Commit {
     }
     if (alone !== undefined && this.#storeAlone(alone)) return;
     const quiet = [...this.#dirty.keys()].every(({ manyRows }) => manyRows?.changed.size === 0);
-    this.#batch.outlastTick();
+    this.batch.outlastTick();
     let isWithinCall = true;
-    writeAll(around.quorum, rows, this.#isSeparable ? 'key' : 'led', this.#done, (progress) => {
+    writeAll(around.quorum, rows, this.#isSeparable ? 'key' : 'led', this.done, (progress) => {
       this.#checkIn(progress === 'local' && isWithinCall && quiet);
-      this.#batch.locks.unlockAfter(rows, progress);
-      if (progress === 'local') this.#unlocked();
+      this.batch.locks.unlockAfter(rows, progress);
+      if (progress === 'local') this.unlocked();
     });
     isWithinCall = false;
   }
@@ -156,11 +155,11 @@ export class Commit {
   #storeAlone(durability: Durability): boolean {
     const stored = (): void => {
       this.#checkIn(this.#mute(false));
-      this.#batch.unlock();
-      this.#unlocked();
+      this.batch.unlock();
+      this.unlocked();
     };
     this.#mute(true);
-    if (storeAlone(this.#batch.around.quorum, this.#rows, !this.#isSeparable, durability, stored, this.#done))
+    if (storeAlone(this.batch.around.quorum, this.#rows, !this.#isSeparable, durability, stored, this.done))
       return true;
     this.#mute(false);
     return false;
@@ -178,7 +177,7 @@ export class Commit {
 
   /** For one command that has changed very many elements. Once the first step is written, the others follow whatever happens. */
   async #writeInSteps(slot: Slot, rows: ManyRows): Promise<void> {
-    const batch = this.#batch;
+    const batch = this.batch;
     const { quorum } = batch.around;
     if (!(await batch.holdsLocks())) return this.#abort(LEADER_GONE);
     const outcome = new SharedOutcome();
@@ -206,7 +205,7 @@ export class Commit {
     if (isStored) batch.unlock();
     else await batch.locks.abandon();
     await Promise.all(writes);
-    this.#done(outcome.failure);
+    this.done(outcome.failure);
   }
 
   /** Adds the rows of a slot. `slow`: that needs I/O or takes long. */
@@ -224,7 +223,7 @@ export class Commit {
       const result = this.#encodeRows(slot, manyRows, dirty, true);
       return result ?? this.#encodeHeader(slot);
     }
-    const { commands, oneRowElementsMax } = this.#batch.around.large.options;
+    const { commands, oneRowElementsMax } = this.batch.around.large.options;
     if (
       oneRow !== undefined &&
       (oneRow.deferred !== undefined || (oneRow.isChanged && oneRow.size > oneRowElementsMax))
@@ -264,7 +263,7 @@ export class Commit {
   }
 
   #prefetch(dirty: readonly DirtyRow[]): void {
-    const { ahead } = this.#batch.around.quorum.replica;
+    const { ahead } = this.batch.around.quorum.replica;
     for (const { address } of dirty) ahead.expectRow(address);
     ahead.fetch();
   }
@@ -290,8 +289,8 @@ export class Commit {
     for (const some of inParts(rows.log.drain(), ROWS_WRITTEN_AT_ONCE)) {
       const failure = await this.#encodeLoaded(slot, rows, rows.dirtyRows(new Map(some)), true);
       if (failure !== undefined) return failure;
-      this.#batch.keepAlive();
-      await sleep(this.#batch.around.quorum.world.timers, 0);
+      this.batch.keepAlive();
+      await sleep(this.batch.around.quorum.world.timers, 0);
     }
     return this.#encodeHeader(slot);
   }
@@ -306,7 +305,7 @@ export class Commit {
     const sinceCounter = slot.nextDot().counter - clockCounter(object, slot.key.actor);
     if (sinceCounter > HEAD_AGAIN_MS * COUNTERS_PER_MS) {
       const { expiryMs, value } = held.newest;
-      const failure = this.#batch.replace(slot, { tombstone: false, kind: LARGE, expiryMs, value });
+      const failure = this.batch.replace(slot, { tombstone: false, kind: LARGE, expiryMs, value });
       if (failure !== undefined) return failure;
     }
     if (slot.object === slot.key.object || slot.object === null) return undefined;
@@ -318,7 +317,7 @@ export class Commit {
 
   /** Writes the rows of a collection that has outgrown one row, and adds its header. */
   async #grow(slot: Slot): Promise<Failure | undefined> {
-    const batch = this.#batch;
+    const batch = this.batch;
     const { large, quorum, reader } = batch.around;
     const { address, key, object } = slot;
     const unreachable = batch.strict === undefined ? unreachableQuorum(quorum, address) : undefined;
@@ -365,7 +364,7 @@ export class Commit {
 
   /** Why the batch must not start to write. `checksReach`: a part that cannot be written would leave the batch half done. */
   #refusal(checksReach: boolean): Failure | undefined {
-    const { quorum, valueBytesMax } = this.#batch.around;
+    const { quorum, valueBytesMax } = this.batch.around;
     const bytesMax = frameBytesMax(valueBytesMax) - FRAME_OVERHEAD_BYTES_MAX;
     for (const { address, object } of this.#rows) {
       if (address.key.length + object.length > bytesMax) {
@@ -380,12 +379,12 @@ export class Commit {
 
   /** `isStored`: the local replica has just taken the rows, and no other write has come between. */
   #checkIn(isStored: boolean): void {
-    const { large } = this.#batch.around;
-    for (const { address, key, object } of this.#batch.slots.values()) {
+    const { large } = this.batch.around;
+    for (const { address, key, object } of this.batch.slots.values()) {
       if (key.object === null || key.object === object || newestKind(key.object) !== LARGE) continue;
-      if (object !== null && newestKind(object) !== LARGE) large.remains.add(address);
+      if (object !== null && newestKind(object) !== LARGE) large.remains.set(address.name, address);
     }
-    this.#batch.checkIn((slot, rows) => {
+    this.batch.checkIn((slot, rows) => {
       const dirty = this.#dirty.get(slot);
       // Unless they are stored, the next batch reads them again.
       if (!isStored) for (const { name } of dirty ?? []) rows.changed.add(name);
@@ -396,8 +395,8 @@ export class Commit {
 
   #abort(failure: Failure | undefined): void {
     // Their logs are drained, so they cannot be rolled back.
-    this.#batch.abort(this.#isTooLarge || this.#dirty.size > 0);
-    if (failure === LEADER_GONE && this.#batch.isTooSlow) this.#done(TOO_SLOW);
-    else this.#done(failure?.code === 'Unavailable' ? LEADER_GONE : failure);
+    this.batch.abort(this.#isTooLarge || this.#dirty.size > 0);
+    if (failure === LEADER_GONE && this.batch.isTooSlow) this.done(TOO_SLOW);
+    else this.done(failure?.code === 'Unavailable' ? LEADER_GONE : failure);
   }
 }

@@ -58,7 +58,6 @@ interface TickBatch {
 }
 
 export class Executor {
-  readonly #around: BatchDependencies;
   #tick: TickBatch | undefined;
   #isCommitDue = false;
   /** Both by address name: the single-key jobs, and the last group of programs that wants the key. */
@@ -67,8 +66,7 @@ export class Executor {
   /** The programs of this tick that wait for no other. Strict ones go by their leaders, so that a stalled leader holds up no others. */
   readonly #arriving = new Map<string, ProgramGroup>();
 
-  constructor(around: BatchDependencies) {
-    this.#around = around;
+  constructor(private readonly around: BatchDependencies) {
     around.table.onBusy = (name) => this.#turnAway(name);
   }
 
@@ -82,7 +80,7 @@ export class Executor {
    * `paused`: it goes on by itself, and later jobs of its client must wait for its end.
    */
   runNow(job: Job, first: Address | undefined): 'run' | 'paused' | 'no' {
-    const { quorum } = this.#around;
+    const { quorum } = this.around;
     if (this.#tick === undefined && (!quorum.replica.takesAtOnce || (first && placementOf(quorum, first).written > 1)))
       return 'no';
     const tick = this.#tick ?? this.#beginTick();
@@ -111,11 +109,11 @@ export class Executor {
 
   /** Queues a single-key job. It ends with `NOT_LEADER` unless this node leads the key. */
   submit(job: Job, { name }: Address): void {
-    if (job.notAfterUs !== NEVER_US && this.#around.table.isBusy(name)) {
+    if (job.notAfterUs !== NEVER_US && this.around.table.isBusy(name)) {
       job.end(KEY_BUSY);
       return;
     }
-    this.#around.quorum.counters.coordinated_modifies++;
+    this.around.quorum.counters.coordinated_modifies++;
     const queue = this.#keyQueues.get(name);
     if (queue !== undefined) queue.waiting.push(job);
     else this.#runNext(name, { running: [], waiting: [job] });
@@ -123,7 +121,7 @@ export class Executor {
 
   /** Queues a program. `after` is the position of an earlier program of its client with some of the same keys. */
   submitProgram(job: ProgramJob, after: QueuePosition | undefined): QueuePosition {
-    this.#around.quorum.counters.transactions++;
+    this.around.quorum.counters.transactions++;
     let group = after instanceof ProgramGroup ? after : this.#groupFor(job);
     while (!group.takesMore) {
       if (group.state === 'ended') group = group.next ?? this.#groupFor(job);
@@ -135,9 +133,9 @@ export class Executor {
   }
 
   #beginTick(): TickBatch {
-    const { leads, world } = this.#around.quorum;
+    const { leads, world } = this.around.quorum;
     leads.look();
-    this.#tick = { batch: new Batch(this.#around, true), jobs: [], hasPrograms: false };
+    this.#tick = { batch: new Batch(this.around, true), jobs: [], hasPrograms: false };
     if (!this.#isCommitDue) world.timers.endOfTurn(this.#endTick);
     this.#isCommitDue = true;
     return this.#tick;
@@ -145,7 +143,7 @@ export class Executor {
 
   /** Adds a job that has run to its batch, or rolls it back. */
   #keeps(tick: TickBatch, job: Job, tx: Tx, savepoint: number): boolean {
-    const { counters } = this.#around.quorum;
+    const { counters } = this.around.quorum;
     if (!tx.isClean) {
       tick.batch.rollback(savepoint);
       tick.batch.forgetAssumptions();
@@ -195,7 +193,7 @@ export class Executor {
       next();
       isOver = true;
     };
-    void new BatchRunner(this.#around, once).run(queue.running).then(next);
+    void new BatchRunner(this.around, once).run(queue.running).then(next);
   }
 
   /** The key has been locked for long. Forwarded jobs must not wait until their origins time out. */
@@ -213,7 +211,7 @@ export class Executor {
       const last = this.#lastGroups.get(address.name);
       if (last !== undefined) return last;
     }
-    const { quorum } = this.#around;
+    const { quorum } = this.around;
     const lane = isStrict ? `by ${[...new Set(keys.map(({ address }) => leaderOf(quorum, address)?.id))].sort()}` : '';
     const arriving = this.#arriving.get(lane);
     if (arriving?.takesMore === true) return arriving;
@@ -231,7 +229,7 @@ export class Executor {
       group.state = 'running';
       const jobs = group.jobs.splice(0);
       const names = jobs.flatMap(({ keys }) => keys.map(({ address }) => address.name));
-      await new BatchRunner(this.#around).run(jobs);
+      await new BatchRunner(this.around).run(jobs);
       group.state = 'ended';
       for (const name of names) if (this.#lastGroups.get(name) === group) this.#lastGroups.delete(name);
     }

@@ -1,5 +1,6 @@
 /** Splits programs into groups that can run independently. Each group keeps the order of its jobs. Pure. */
 
+import { addTo } from '../add-to.js';
 import type { Job } from './job.js';
 
 type Grouped = Pick<Job, 'client' | 'mayNeedMore' | 'keys'>;
@@ -33,11 +34,6 @@ export function byClientAndKeys<T extends Grouped>(jobs: readonly T[]): T[][] {
 
 function groupBy<T>(all: readonly T[], keyOf: (one: T, at: number) => unknown): T[][] {
   const groups = new Map<unknown, T[]>();
-  for (const [at, one] of all.entries()) {
-    const key = keyOf(one, at);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [one]);
-    else group.push(one);
-  }
+  for (const [at, one] of all.entries()) addTo(groups, keyOf(one, at), one);
   return [...groups.values()];
 }

@@ -37,19 +37,15 @@ export interface QuorumRead {
 const NOT_READ: QuorumRead = { failure: undefined, object: undefined };
 
 export class KeyReader {
-  readonly #quorum: QuorumDependencies;
-  readonly #large: LargeCollections;
-  readonly #mayWriteFormat9: () => boolean;
-
-  constructor(quorum: QuorumDependencies, large: LargeCollections, mayWriteFormat9: () => boolean) {
-    this.#quorum = quorum;
-    this.#large = large;
-    this.#mayWriteFormat9 = mayWriteFormat9;
-  }
+  constructor(
+    private readonly quorum: QuorumDependencies,
+    private readonly large: LargeCollections,
+    private readonly mayWriteFormat9: () => boolean,
+  ) {}
 
   /** HOT PATH. The key at the local replica alone. Undefined: it must be loaded, or has siblings to resolve. */
   readNow(address: Address): LockedKey | undefined {
-    const { replica } = this.#quorum;
+    const { replica } = this.quorum;
     const local = replica.serves(address.partition) ? replica.peek(address) : undefined;
     if (local === undefined || (local !== null && siblingCount(local) > 1)) return undefined;
     return this.#locked(address, local, NOT_READ);
@@ -62,7 +58,7 @@ export class KeyReader {
   }
 
   #readSome(wanted: readonly LockRequest[]): Promise<QuorumRead[]> {
-    const quorum = this.#quorum;
+    const quorum = this.quorum;
     const reads = wanted.map(() => NOT_READ);
     return new Promise((resolve) => {
       let missing = 1;
@@ -86,7 +82,7 @@ export class KeyReader {
 
   /** Joins the reads with the local replica. */
   async resolve(wanted: readonly LockRequest[], reads: readonly QuorumRead[]): Promise<LockedKey[] | Failure> {
-    const { replica, leads } = this.#quorum;
+    const { replica, leads } = this.quorum;
     const keys: LockedKey[] = [];
     for (const [at, request] of wanted.entries()) {
       const { address } = request;
@@ -114,11 +110,11 @@ export class KeyReader {
 
   /** A header that the upgrade allows. Nodes of protocol 11 reject the second clock. */
   encodeHeader(head: LargeHead): Buffer {
-    return encodeHead(this.#mayWriteFormat9() ? head : { ...head, grownFrom: new Map() });
+    return encodeHead(this.mayWriteFormat9() ? head : { ...head, grownFrom: new Map() });
   }
 
   #locked(address: Address, local: ObjectBytes | null, { failure, object: read }: QuorumRead): LockedKey {
-    const { hybridClock, identity, replica } = this.#quorum;
+    const { hybridClock, identity, replica } = this.quorum;
     // The database may have been flushed since the read.
     const survivors = read && replica.survivorsOf(address.db, read);
     const joined = local === null || survivors === undefined ? (local ?? survivors) : joinBytes(local, survivors);
@@ -134,7 +130,7 @@ export class KeyReader {
   }
 
   #hasNoPrimary(address: Address): boolean {
-    const { isPrimary, n, targets } = placementOf(this.#quorum, address);
+    const { isPrimary, n, targets } = placementOf(this.quorum, address);
     return !isPrimary && firstReachable(targets, n) === undefined;
   }
 
@@ -144,20 +140,20 @@ export class KeyReader {
     key: LockedKey,
     object: ObjectBytes,
   ): Promise<LockedKey | Failure> {
-    const quorum = this.#quorum;
+    const quorum = this.quorum;
     const held = keyHeld(quorum, address, object, quorum.world.clock.nowMs());
     const sibling = oneRowSibling(object, held);
     if (held.newest?.kind !== LARGE || (sibling === undefined && rows === undefined)) return key;
     const { elements } = quorum.replica;
     hideUnder(elements, address, held);
     // The sibling shows that the rows were written elsewhere.
-    if (sibling !== undefined) this.#large.invalidate(address);
+    if (sibling !== undefined) this.large.invalidate(address);
     const own = isStrict === true ? await elements.summary(address).catch(storeFailure) : undefined;
     const summary =
       own ??
-      (await this.#large.verify({ address, held, remoteLeader: undefined, leaderRows: undefined, summary: undefined }));
+      (await this.large.verify({ address, held, remoteLeader: undefined, leaderRows: undefined, summary: undefined }));
     if ('code' in summary) return summary;
-    const source = this.#large.localRows(address);
+    const source = this.large.localRows(address);
     if (sibling === undefined) {
       const atLead = rows === 'asked' ? { clock: source.clock(), extent: source.extent(held.flushedUpTo) } : undefined;
       return { ...key, summary, atLead };

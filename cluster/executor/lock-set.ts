@@ -37,26 +37,24 @@ export class LockSet implements LockHolder {
   workingSinceUs: number | undefined;
   /** Once true, the holder must not start to write. */
   isEnded = false;
-  readonly #around: LockDependencies;
   #wanted: readonly LockRequest[] = [];
   #strictKeys: KeysGiven[] | undefined;
   /** Ends the wait for a lock. */
   #interrupt: (() => void) | undefined;
   #isUnlocked = false;
 
-  constructor(around: LockDependencies) {
-    this.#around = around;
+  constructor(private readonly around: LockDependencies) {
     this.workingSinceUs = around.quorum.world.clock.monotonicUs();
     around.table.register(this);
   }
 
   areFree(wanted: readonly WantedKey[]): boolean {
-    return wanted.every(({ address }) => this.#around.table.isFree(address.name));
+    return wanted.every(({ address }) => this.around.table.isFree(address.name));
   }
 
   /** Locks in the order of the names, so that no two batches deadlock. Free keys are locked during this call. Never rejects. */
   async lock(wanted: readonly LockRequest[], waitMs?: number): Promise<Granted | Failure> {
-    const { quorum, reader, strict, table } = this.#around;
+    const { quorum, reader, strict, table } = this.around;
     const { clock } = quorum.world;
     this.#wanted = wanted;
     this.workingSinceUs = undefined;
@@ -94,7 +92,7 @@ export class LockSet implements LockHolder {
     this.#isUnlocked = true;
     this.isEnded = true;
     this.#interrupt?.();
-    const { table } = this.#around;
+    const { table } = this.around;
     table.unregister(this);
     if (!isSettled) for (const given of this.#strictKeys ?? []) given.isLost();
     for (const name of this.names) table.unlock(name);
@@ -102,7 +100,7 @@ export class LockSet implements LockHolder {
 
   /** Unlocks after `rows` were written. This replica may lack them while others have them. */
   unlockAfter(rows: readonly FinalRow[], progress: WriteProgress): void {
-    const { replica } = this.#around.quorum;
+    const { replica } = this.around.quorum;
     const isMissing = ({ address, object }: FinalRow): boolean => {
       const held = replica.peek(address);
       return !held || joinBytes(held, object) !== held;
@@ -119,7 +117,7 @@ export class LockSet implements LockHolder {
   async abandon(missed: readonly Address[] = []): Promise<void> {
     if (this.isEnded) return;
     this.isEnded = true;
-    const { large, quorum } = this.#around;
+    const { large, quorum } = this.around;
     const addresses = [...this.addresses, ...missed];
     if (addresses.some((address) => quorum.replica.peek(address) === undefined))
       await loadRows(quorum.replica, addresses);
@@ -144,7 +142,7 @@ export class LockSet implements LockHolder {
 
   /** Resolves to whether it has got the lock. */
   #queueFor(address: Address, waitMs: number | undefined): Promise<boolean> {
-    const { quorum, table } = this.#around;
+    const { quorum, table } = this.around;
     return new Promise((resolve) => {
       let isWaiting = true;
       const end = (hasLock: boolean): void => {
@@ -163,13 +161,13 @@ export class LockSet implements LockHolder {
   }
 
   #leadsNow(address: Address): boolean {
-    const { quorum } = this.#around;
+    const { quorum } = this.around;
     quorum.leads.look();
     return quorum.leads.leads(placementOf(quorum, address));
   }
 
   #leads(address: Address): Promise<boolean> {
-    const { leads } = this.#around.quorum;
+    const { leads } = this.around.quorum;
     return new Promise((resolve) =>
       leads.begin({ address, begin: () => resolve(true), goesElsewhere: () => resolve(false) }),
     );

@@ -27,16 +27,13 @@ export class LockTable {
   tick: TickLocks | undefined;
   /** Is called for a key whose lock has been held for `BUSY_MS`. */
   onBusy: (name: string) => void = () => undefined;
-  readonly #world: Pick<World, 'clock' | 'timers'>;
   readonly #order = new KeyOrder();
   readonly #holders = new Set<LockHolder>();
   readonly #busy = new Set<string>();
   #timer: Timer | undefined;
   #isStopped = false;
 
-  constructor(world: Pick<World, 'clock' | 'timers'>) {
-    this.#world = world;
-  }
+  constructor(private readonly world: Pick<World, 'clock' | 'timers'>) {}
 
   get isEmpty(): boolean {
     return this.tick === undefined && this.#order.isEmpty;
@@ -122,7 +119,7 @@ export class LockTable {
 
   register(holder: LockHolder): void {
     this.#holders.add(holder);
-    if (!this.#isStopped) this.#timer ??= this.#world.timers.every(BUSY_CHECK_MS, () => this.#findBusy());
+    if (!this.#isStopped) this.#timer ??= this.world.timers.every(BUSY_CHECK_MS, () => this.#findBusy());
   }
 
   unregister(holder: LockHolder): void {
@@ -135,7 +132,7 @@ export class LockTable {
   }
 
   #findBusy(): void {
-    const beforeUs = this.#world.clock.monotonicUs() - BUSY_MS * 1000;
+    const beforeUs = this.world.clock.monotonicUs() - BUSY_MS * 1000;
     for (const { names, workingSinceUs = NEVER_US } of [...this.#holders]) {
       if (workingSinceUs > beforeUs) continue;
       const newlyBusy = names.filter((name) => !this.#busy.has(name));

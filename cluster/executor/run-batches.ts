@@ -1,9 +1,10 @@
 /** Takes jobs to their end: lock, run, commit, and retry in a new batch whatever could not be done in this one. */
 
+import { within } from '../background/deadline.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { AGREE_PAUSE_MS } from '../collections/limits.js';
 import type { Failure } from '../failure.js';
-import { sleep } from '../ports/timers.js';
+import { endOfTick, sleep } from '../ports/timers.js';
 import { isLeader, leaderOf } from '../quorum/key-placement.js';
 import { beforeWriting, lacksRoom, mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
@@ -38,21 +39,20 @@ const BOTH_KINDS: Failure = {
 const TOO_MANY_STRICT: Failure = { code: 'Refused', reason: `one step may have ${TRANSACTION_KEYS_MAX} strict keys` };
 
 export class BatchRunner {
-  readonly #around: BatchDependencies;
-  /** Is called if the next jobs on these keys may start before these have ended. */
-  readonly #unlocked: (() => void) | undefined;
   readonly #sinceUs: number;
 
-  constructor(around: BatchDependencies, unlocked?: () => void) {
-    this.#around = around;
-    this.#unlocked = unlocked;
+  constructor(
+    private readonly around: BatchDependencies,
+    /** Is called if the next jobs on these keys may start before these have ended. */
+    private readonly unlocked?: () => void,
+  ) {
     this.#sinceUs = around.quorum.world.clock.monotonicUs();
   }
 
   /** The jobs are all programs, or all on the same key. Resolves when they have ended. Never rejects. */
   async run(jobs: readonly Job[]): Promise<void> {
     for (let left = jobs; left.length > 0; ) {
-      const back = left[0].address === undefined ? this.#around.quorum.leads.whenBack() : undefined;
+      const back = left[0].address === undefined ? this.around.quorum.leads.whenBack() : undefined;
       if (back !== undefined) await back;
       left = (
         await (left[0].address === undefined ? this.#runPrograms(left) : this.#runOnKey(left[0].address, left))
@@ -63,10 +63,10 @@ export class BatchRunner {
   // These return the jobs that need another batch.
 
   async #runOnKey(address: Address, jobs: readonly Job[]): Promise<readonly Job[]> {
-    const { quorum, strict } = this.#around;
+    const { quorum, strict } = this.around;
     if (!isLeader(quorum, address) || strict.covers(address))
       return this.#end(jobs, strict.covers(address) ? IS_STRICT : NOT_LEADER);
-    const batch = new Batch(this.#around);
+    const batch = new Batch(this.around);
     const failure = await batch.lock([toRead(address)], 'wait');
     if (failure === undefined) return this.#runLocked(batch, jobs);
     batch.abort();
@@ -74,7 +74,7 @@ export class BatchRunner {
   }
 
   async #runPrograms(jobs: readonly Job[]): Promise<readonly Job[]> {
-    const { strict } = this.#around;
+    const { quorum, strict } = this.around;
     const [first] = jobs;
     if (jobs.length > 1 && first.isLong) {
       const line = byClientAndKeys(jobs).find((each) => each.includes(first)) ?? [];
@@ -98,15 +98,16 @@ export class BatchRunner {
     }
     const needed = eachOnce(jobs.flatMap(({ keys }) => keys.filter(({ isGuess }) => isGuess !== true)));
     if (jobs.length > 1 || needed.length < wanted.length || !this.#haveOneLeader(wanted)) {
-      const batch = new Batch(this.#around);
-      if (await this.#tryLock(batch, wanted)) return this.#runLocked(batch, jobs);
+      const batch = new Batch(this.around);
+      const failure = await within(quorum.world.timers, TRY_LOCK_MS_MAX, batch.lock(wanted, 'try'));
+      if (failure === undefined) return this.#runLocked(batch, jobs);
       batch.abort();
       // No job waits for a key that it does not need.
       const groups = byKeys(jobs);
       if (groups.length > 1) return Promise.all(groups.map((group) => this.#apart(group))).then(() => []);
     }
     // Guessed keys are left out: whoever holds the declared ones may need them.
-    const batch = new Batch(this.#around);
+    const batch = new Batch(this.around);
     const failure = await batch.lock(needed, 'wait', LOCK_WAIT_MS_MAX);
     if (failure === undefined) return this.#runLocked(batch, jobs);
     batch.abort();
@@ -114,17 +115,7 @@ export class BatchRunner {
   }
 
   #haveOneLeader(wanted: readonly WantedKey[]): boolean {
-    return new Set(wanted.map(({ address }) => leaderOf(this.#around.quorum, address)?.id)).size <= 1;
-  }
-
-  #tryLock(batch: Batch, wanted: readonly WantedKey[]): Promise<boolean> {
-    return new Promise((resolve) => {
-      const limit = this.#around.quorum.world.timers.after(TRY_LOCK_MS_MAX, () => resolve(false));
-      void batch.lock(wanted, 'try').then((failure) => {
-        limit.stop();
-        resolve(failure === undefined);
-      });
-    });
+    return new Set(wanted.map(({ address }) => leaderOf(this.around.quorum, address)?.id)).size <= 1;
   }
 
   async #runLocked(batch: Batch, jobs: readonly Job[]): Promise<readonly Job[]> {
@@ -141,9 +132,9 @@ export class BatchRunner {
       return jobs.length > 1 && unloaded !== KEEPS_CHANGING ? this.#oneByOne(jobs) : this.#fail(jobs, unloaded);
     }
     const failure = await new Promise<Failure | undefined>((resolve) => {
-      new Commit(batch, ran, resolve, rest.length === 0 ? this.#unlocked : undefined).start();
+      new Commit(batch, ran, resolve, rest.length === 0 ? this.unlocked : undefined).start();
     });
-    if (isLate) await new Promise<void>((resolve) => this.#around.quorum.world.timers.endOfTurn(resolve));
+    if (isLate) await endOfTick(this.around.quorum.world.timers);
     if (failure === undefined || mayHaveWritten(failure)) return [...this.#end(ran, failure), ...rest];
     for (const job of ran) if (job.state === 'run') job.state = 'waiting';
     return [...(await this.#fail(ran, failure)), ...rest];
@@ -152,7 +143,7 @@ export class BatchRunner {
   /** Nothing was written. */
   async #fail(jobs: readonly Job[], failure: Failure): Promise<readonly Job[]> {
     if (hasReason(failure, LEADER_GONE) || failure === KEEPS_CHANGING || failure === LOCKS_TAKEN) {
-      await sleep(this.#around.quorum.world.timers, failure === KEEPS_CHANGING ? AGREE_PAUSE_MS : RETRY_MS);
+      await sleep(this.around.quorum.world.timers, failure === KEEPS_CHANGING ? AGREE_PAUSE_MS : RETRY_MS);
       const exhausted = jobs.filter((job) => ++job.retries > RETRIES_MAX);
       this.#end(exhausted, failure === KEEPS_CHANGING ? failure : LEADER_GONE);
       return jobs;
@@ -171,11 +162,11 @@ export class BatchRunner {
   }
 
   #apart(jobs: readonly Job[]): Promise<void> {
-    return new BatchRunner(this.#around).run(jobs.filter(isOpen));
+    return new BatchRunner(this.around).run(jobs.filter(isOpen));
   }
 
   #end(jobs: readonly Job[], failure: Failure | undefined): readonly Job[] {
-    const { counters } = this.#around.quorum;
+    const { counters } = this.around.quorum;
     for (const job of jobs) {
       if (job.address === undefined && failure?.code === 'Overloaded') counters.transactions_given_up++;
       if (failure?.code === 'Unavailable') counters.write_quorum_failures++;

@@ -28,10 +28,6 @@ import type { LockedKey } from './locked-key.js';
 
 export class Slot implements KeyContext, LargeKey {
   readonly address: Address;
-  readonly key: LockedKey;
-  readonly leader: Target;
-  /** False: the key was locked only to be overwritten. */
-  readonly isRead: boolean;
   readonly flushedUpTo: number;
   /** The locked object with the writes of the batch, except those in the log of a live value. */
   object: ObjectBytes | null;
@@ -45,7 +41,6 @@ export class Slot implements KeyContext, LargeKey {
   isAssumed = false;
   /** The time of the job that uses it. */
   nowMs = 0;
-  readonly #quorum: QuorumDependencies;
   #actorId: ActorId | undefined;
   #place = -1;
   #held: KeyHeld | undefined;
@@ -53,12 +48,14 @@ export class Slot implements KeyContext, LargeKey {
   /** The last result of `current`. */
   #encoded: { readonly live: OneRow; readonly version: number; readonly object: ObjectBytes } | undefined;
 
-  constructor(quorum: QuorumDependencies, key: LockedKey, leader: Target, isRead: boolean) {
-    this.#quorum = quorum;
+  constructor(
+    private readonly quorum: QuorumDependencies,
+    readonly key: LockedKey,
+    readonly leader: Target,
+    /** False: the key was locked only to be overwritten. */
+    readonly isRead: boolean,
+  ) {
     this.address = key.address;
-    this.key = key;
-    this.leader = leader;
-    this.isRead = isRead;
     this.object = key.object;
     this.summary = key.summary;
     this.flushedUpTo = quorum.replica.flushedUpTo(key.address.db);
@@ -75,7 +72,7 @@ export class Slot implements KeyContext, LargeKey {
 
   get place(): number {
     if (this.#place < 0) {
-      const { targets } = placementOf(this.#quorum, this.address);
+      const { targets } = placementOf(this.quorum, this.address);
       this.#place = Math.max(
         0,
         targets.findIndex(({ id }) => id === this.leader.id),
@@ -86,13 +83,13 @@ export class Slot implements KeyContext, LargeKey {
 
   /** Whether its database was flushed since it was locked. What is built on it must not be written. */
   get isFlushed(): boolean {
-    return this.flushedUpTo !== this.#quorum.replica.flushedUpTo(this.address.db);
+    return this.flushedUpTo !== this.quorum.replica.flushedUpTo(this.address.db);
   }
 
   /** What `object` means, as of the first job that asked. */
   get held(): KeyHeld {
     if (this.#held === undefined || this.#heldOf !== this.object) {
-      this.#held = keyHeld(this.#quorum, this.address, this.object, this.nowMs);
+      this.#held = keyHeld(this.quorum, this.address, this.object, this.nowMs);
       this.#heldOf = this.object;
     }
     return this.#held;
@@ -106,11 +103,11 @@ export class Slot implements KeyContext, LargeKey {
 
   /** The clock of the element rows. Complete once they are counted. */
   get rowClock(): VersionVector {
-    return this.leaderRows?.clock() ?? this.#quorum.replica.elements.clock(this.address);
+    return this.leaderRows?.clock() ?? this.quorum.replica.elements.clock(this.address);
   }
 
   nextDot(): Dot {
-    return { actor: this.actorId, counter: this.#quorum.hybridClock.next() };
+    return { actor: this.actorId, counter: this.quorum.hybridClock.next() };
   }
 
   /** The object with all writes of the batch. The live value stays as it is. */
@@ -132,7 +129,7 @@ export class Slot implements KeyContext, LargeKey {
     written: readonly Written[],
     counter?: number,
   ): ObjectBytes | Failure {
-    const quorum = this.#quorum;
+    const quorum = this.quorum;
     if (context !== undefined) quorum.hybridClock.observe(highestSeen(context));
     const object = successorOf(quorum, before, context, written, this.key.actor, undefined, counter);
     return object === undefined ? TOO_MANY_ACTORS : (siblingsRefusal(object, before, quorum.objectBytesMax) ?? object);
@@ -140,7 +137,7 @@ export class Slot implements KeyContext, LargeKey {
 
   /** What an update needs to know of this node. */
   applying(): Applying {
-    const { keyspaces } = this.#quorum;
+    const { keyspaces } = this.quorum;
     return {
       nowMs: this.nowMs,
       newestDecides: keyspaces.ofRow(this.address).reconcile === 'newest',

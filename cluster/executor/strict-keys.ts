@@ -5,6 +5,8 @@ import type { RowsToWrite } from '../quorum/row-put.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../version/codec.js';
+import type { Written } from '../version/encoded.js';
+import type { Slot } from './slot.js';
 
 /** null: nothing is there. Undefined: it has to be read by a transaction. */
 export type QuickDone = (object: ObjectBytes | null | undefined) => void;
@@ -22,6 +24,8 @@ export interface KeysGiven {
 export interface StrictTransaction {
   /** A lead has given keys. False: they do not go with those before, and it has to begin anew. */
   took(lead: Target, terms: Buffer | undefined): boolean;
+  /** The write that resolves the key's siblings, or deletes it after its expiry. Undefined: none is needed. */
+  tidied(slot: Slot): Written | undefined;
   /** For a large collection that it puts under this key. */
   rowsAhead(owner: Address): RowsToWrite;
   /** Has the rows decided, and gives the keys back. Unless the failure says so, nothing was written. Never rejects. */

@@ -20,3 +20,8 @@ export interface Timers {
 export function sleep(timers: Timers, ms: number): Promise<void> {
   return new Promise((resolve) => void timers.after(ms, resolve));
 }
+
+/** Resolves at the end of this tick, after other requests have run. */
+export function endOfTick(timers: Timers): Promise<undefined> {
+  return new Promise((resolve) => timers.endOfTurn(() => resolve(undefined)));
+}

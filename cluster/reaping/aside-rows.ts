@@ -26,22 +26,20 @@ export interface AsideParts {
 
 export class AsideRows {
   readonly totals = { fetched: 0, mergedBack: 0, thrownAway: 0 };
-  readonly #parts: AsideParts;
-  readonly #isStopped: () => boolean;
 
-  constructor(parts: AsideParts, isStopped: () => boolean) {
-    this.#parts = parts;
-    this.#isStopped = isStopped;
-  }
+  constructor(
+    private readonly parts: AsideParts,
+    private readonly isStopped: () => boolean,
+  ) {}
 
   /** Merges the source's copy of these keys into the own one. */
   fetch(source: Peer, partition: Partition, n: number): Promise<boolean> {
-    const { governor, keyspaces } = this.#parts;
+    const { governor, keyspaces } = this.parts;
     return pullPartition(source, partition, async (rows) => {
-      if (!(await governor.admit('transfer', rows.length)) || this.#isStopped()) return false;
+      if (!(await governor.admit('transfer', rows.length)) || this.isStopped()) return false;
       const wanted = rows.filter(({ address }) => keyspaces.ofRow(address).n === n);
       const merged = await Promise.all(
-        wanted.map(({ address, object }) => mergeRow(this.#parts.replica, address, object, LOG)),
+        wanted.map(({ address, object }) => mergeRow(this.parts.replica, address, object, LOG)),
       );
       this.totals.fetched += wanted.length;
       return merged.every((isStored) => isStored);
@@ -50,10 +48,10 @@ export class AsideRows {
 
   /** Removes the rows from the store, and merges them into the own copy if they hold. Rejects with `StoreError`. */
   async empty(partition: Partition, n: number, what: 'merge back' | 'throw away'): Promise<boolean> {
-    const { governor, keyspaces, replica, store, world } = this.#parts;
+    const { governor, keyspaces, replica, store, world } = this.parts;
     for await (const rows of pagesOf(store, partitionRange(STORAGE_KIND.aside, partition), ASIDE_ROWS)) {
       const units = Math.ceil(rows.length / SETTLED_A_UNIT);
-      if (!(await governor.admit('transfer', units)) || this.#isStopped()) return false;
+      if (!(await governor.admit('transfer', units)) || this.isStopped()) return false;
       const mine = rows.filter(({ key }) => keyspaces.ofRow(storedAddress(key)).n === n);
       if (what === 'merge back') {
         const kept = await Promise.all(

@@ -28,34 +28,24 @@ import type { ReapingRounds } from './rounds.js';
 
 export class EarlyReaper extends BackgroundLoop {
   readonly #clock: World['clock'];
-  readonly #replica: Replica;
-  readonly #keyspaces: Keyspaces;
-  readonly #rounds: ReapingRounds;
-  readonly #governor: Governor;
-  readonly #isOn: () => boolean;
 
   /** `isOn`: whether keys are being evicted now. */
   constructor(
     { clock, timers }: Pick<World, 'clock' | 'timers'>,
-    replica: Replica,
-    keyspaces: Keyspaces,
-    rounds: ReapingRounds,
-    governor: Governor,
-    isOn: () => boolean,
+    private readonly replica: Replica,
+    private readonly keyspaces: Keyspaces,
+    private readonly rounds: ReapingRounds,
+    private readonly governor: Governor,
+    private readonly isOn: () => boolean,
   ) {
     super(timers);
     this.#clock = clock;
-    this.#replica = replica;
-    this.#keyspaces = keyspaces;
-    this.#rounds = rounds;
-    this.#governor = governor;
-    this.#isOn = isOn;
   }
 
   protected async run(): Promise<void> {
     let tidiedUs = this.#clock.monotonicUs();
     for (let pauseMs = EARLY_ROUND_MS; await this.pause.sleep(pauseMs); ) {
-      const isOn = this.#isOn();
+      const isOn = this.isOn();
       pauseMs = isOn ? Math.max(EARLY_ROUND_MS, (await this.#goRound()) / 1000 / EARLY_SHARE_MAX) : EARLY_IDLE_MS;
       try {
         await (isOn ? this.#fetchStored() : this.#letLeave());
@@ -71,14 +61,14 @@ export class EarlyReaper extends BackgroundLoop {
   }
 
   async #letLeave(): Promise<void> {
-    for (let isOver = false; !isOver; ) isOver = this.#replica.space.dead.leave() || !(await this.pause.sleep(0));
+    for (let isOver = false; !isOver; ) isOver = this.replica.space.dead.leave() || !(await this.pause.sleep(0));
   }
 
   /** Frees the memory that dead versions have needed. Left to itself, the journal would keep them for two minutes. */
   async #tidy(isOn: boolean): Promise<void> {
-    const { space } = this.#replica;
+    const { space } = this.replica;
     if (space.dead.waitForJournal && !this.pause.isStopped) {
-      await this.#replica.flush();
+      await this.replica.flush();
       // It lets go of its entries some at a time.
       if (!isOn && (await this.pause.sleep(EARLY_ROUND_MS))) await this.#letLeave();
     }
@@ -87,9 +77,9 @@ export class EarlyReaper extends BackgroundLoop {
 
   /** Brings dead versions back that have left memory before they could be forgotten. They would take room from keys until the grace is over. */
   async #fetchStored(): Promise<void> {
-    const replica = this.#replica;
+    const replica = this.replica;
     const { counts, scans, space } = replica;
-    const partitions = this.#rounds.firstOf().filter((partition) => replica.serves(partition));
+    const partitions = this.rounds.firstOf().filter((partition) => replica.serves(partition));
     // Those that are here go first. If they can't, because a node is away, neither can others.
     const found = partitions.reduce((sum, partition) => sum + space.dead.foundIn(partition), 0);
     let roomBytes = replica.memoryBytesMax * STORED_DEAD_SHARE - found * ENTRY_OVERHEAD_BYTES;
@@ -110,11 +100,11 @@ export class EarlyReaper extends BackgroundLoop {
   /** Returns how long it has searched. */
   async #goRound(): Promise<number> {
     const isWanted = (partition: Partition): boolean =>
-      this.#replica.serves(partition) && this.#rounds.isFirstPrimary(partition);
+      this.replica.serves(partition) && this.rounds.isFirstPrimary(partition);
     let busyUs = 0;
     for (;;) {
       const startedUs = this.#clock.monotonicUs();
-      const some = this.#replica.space.dead.look(isWanted);
+      const some = this.replica.space.dead.look(isWanted);
       busyUs += this.#clock.monotonicUs() - startedUs;
       if (some === undefined) return busyUs;
       if (!(await this.#admit(some.length))) return busyUs;
@@ -125,16 +115,16 @@ export class EarlyReaper extends BackgroundLoop {
 
   /** A node that holds more than it may does not wait for the governor: dead versions would come faster than they go. */
   #admit(versions: number): Promise<boolean> {
-    const { memoryBytesMax, space } = this.#replica;
+    const { memoryBytesMax, space } = this.replica;
     if (versions === 0 || space.bytes > memoryBytesMax) return this.pause.sleep(0);
-    return this.#governor.admit('reaping', Math.ceil(versions / EXPIRED_A_UNIT));
+    return this.governor.admit('reaping', Math.ceil(versions / EXPIRED_A_UNIT));
   }
 
   async #reap(partition: Partition, versions: readonly DeadVersion[]): Promise<void> {
-    for (const n of this.#keyspaces.ns) {
-      const ofN = versions.filter(({ address }) => this.#keyspaces.ofRow(address).n === n);
+    for (const n of this.keyspaces.ns) {
+      const ofN = versions.filter(({ address }) => this.keyspaces.ofRow(address).n === n);
       // Together, so that they share their syncs.
-      await Promise.all(Array.from(cutToQuestions(ofN), (some) => this.#rounds.reap(partition, n, some, true)));
+      await Promise.all(Array.from(cutToQuestions(ofN), (some) => this.rounds.reap(partition, n, some, true)));
     }
   }
 }

@@ -6,13 +6,16 @@
 import { addTo } from '../add-to.js';
 import type { Governor } from '../background/governor.js';
 import { BackgroundLoop } from '../background/loop.js';
-import type { SweepLocks } from '../collections/background-work.js';
 import { supersededRows } from '../collections/conversion.js';
 import { DELETED, hiddenBy } from '../collections/element-rows.js';
+import type { KeyCommand } from '../collections/key-command.js';
 import type { LargeCollections } from '../collections/large-collections.js';
 import { AHEAD_MS_MAX, ROWS_AT_ONCE } from '../collections/limits.js';
 import { storeFailure } from '../collections/row-source.js';
 import { sweepCounters, without } from '../collections/rows-over.js';
+import type { Executor } from '../executor/executor.js';
+import { CommandsJob } from '../executor/jobs.js';
+import type { LockDependencies } from '../executor/lock-set.js';
 import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
 import { isLiveRecord } from '../memory/record.js';
@@ -22,6 +25,7 @@ import { isLeader } from '../quorum/key-placement.js';
 import { replicate } from '../quorum/replicate.js';
 import { madeRow, type RowPut } from '../quorum/row-put.js';
 import type { Address } from '../ring/address.js';
+import { tidiedValue } from '../strict/one-value.js';
 import { clockIn, decodeObject, type ObjectBytes } from '../version/codec.js';
 import { decodeCollection, decodeSeen } from '../version/collection.js';
 import { newestKind, newestLiveSibling } from '../version/encoded.js';
@@ -49,24 +53,37 @@ interface Step {
 
 const FIRST_STEP: Step = { from: '', hasDeleted: false };
 
+/** Opens the collection and does nothing. A job that finds it empty deletes the key. */
+const OPEN_ONLY: KeyCommand = {
+  bytes: Buffer.alloc(0),
+  argumentCount: 0,
+  type: undefined,
+  merges: false,
+  visitsAll: false,
+  need: () => ({ kind: 'names', names: [], isLookup: false }),
+  run: () => Buffer.alloc(0),
+};
+
+/** Lets the sweep work between the jobs of a key. */
+interface SweepLocks extends Pick<LockDependencies, 'strict' | 'table'> {
+  readonly executor: Executor;
+}
+
 export class ElementSweep extends BackgroundLoop {
-  readonly #node: QuorumDependencies;
-  readonly #large: LargeCollections;
-  readonly #locks: SweepLocks;
-  readonly #governor: Governor;
   /** The heads of large collections that hide nothing which is still there. */
   #looked = new Map<string, Buffer>();
 
-  constructor(node: QuorumDependencies, large: LargeCollections, locks: SweepLocks, governor: Governor) {
+  constructor(
+    private readonly node: QuorumDependencies,
+    private readonly large: LargeCollections,
+    private readonly locks: SweepLocks,
+    private readonly governor: Governor,
+  ) {
     super(node.world.timers);
-    this.#node = node;
-    this.#large = large;
-    this.#locks = locks;
-    this.#governor = governor;
   }
 
   protected async run(): Promise<void> {
-    await this.#node.replica.whenWarm();
+    await this.node.replica.whenWarm();
     const sweeps = Promise.all([this.#sweepAll(), this.#sweepRemains(), this.#sweepExpired()]);
     // The turn of a key never comes if a transaction has it while this node stops.
     await Promise.race([sweeps, this.pause.whenStoppedFor(STOP_MS_MAX)]);
@@ -74,7 +91,7 @@ export class ElementSweep extends BackgroundLoop {
 
   /** Deletes elements that have expired. If each replica let go of them by itself, they would not agree on what the collection has. */
   async #sweepExpired(): Promise<void> {
-    const { expired } = this.#node.replica;
+    const { expired } = this.node.replica;
     while (await this.pause.sleep(REMAINS_LOOK_MS)) {
       const byOwner = new Map<string, Address[]>();
       for (const element of expired.takeElements()) {
@@ -85,7 +102,7 @@ export class ElementSweep extends BackgroundLoop {
         const [{ owner }] = elements;
         for (let at = 0; at < elements.length && this.#isLead(owner); at += ROWS_AT_ONCE) {
           const some = elements.slice(at, at + ROWS_AT_ONCE);
-          if (!(await this.#governor.admit('expiry', some.length))) return;
+          if (!(await this.governor.admit('expiry', some.length))) return;
           await this.#withLock(owner, () => this.#deleteExpired(some));
         }
       }
@@ -93,7 +110,7 @@ export class ElementSweep extends BackgroundLoop {
   }
 
   async #deleteExpired(elements: readonly Address[]): Promise<void> {
-    const { replica, world } = this.#node;
+    const { replica, world } = this.node;
     const nowMs = world.clock.nowMs();
     const rows = elements.flatMap((address): RowPut[] => {
       const object = replica.peek(address);
@@ -101,26 +118,29 @@ export class ElementSweep extends BackgroundLoop {
       // What comes in meanwhile stays.
       return [{ address, context: decodeObject(object).clock, written: [DELETED] }];
     });
-    if (rows.length > 0) await new Promise((resolve) => replicate(this.#node, rows, {}, resolve));
+    if (rows.length > 0) await new Promise((resolve) => replicate(this.node, rows, {}, resolve));
   }
 
   /** Deletes the rows of collections that were just deleted. */
   async #sweepRemains(): Promise<void> {
-    const { remains } = this.#large;
+    const { remains } = this.large;
     while (await this.pause.sleep(REMAINS_LOOK_MS)) {
-      for (let owner = remains.take(); owner !== undefined && !this.pause.isStopped; owner = remains.take()) {
+      for (const [name, owner] of remains) {
+        if (this.pause.isStopped) return;
+        // A key that is deleted again during its sweep rejoins the queue.
+        remains.delete(name);
         if (this.#isLead(owner)) await this.#sweep(owner);
       }
     }
   }
 
   async #sweepAll(): Promise<void> {
-    const { elements, space } = this.#node.replica;
+    const { elements, space } = this.node.replica;
     for (let waitedMs = 0; await this.pause.sleep(SWEEP_FULL_PERIOD_MS); ) {
       waitedMs += SWEEP_FULL_PERIOD_MS;
       const isDue = waitedMs >= SWEEP_PERIOD_MS;
       if (!isDue && space.bytes < space.bytesMax) continue;
-      this.#large.tidy();
+      this.large.tidy();
       const owners = elements.owners();
       const names = new Set(owners.map(({ name }) => name));
       this.#looked = new Map([...this.#looked].filter(([name]) => names.has(name)));
@@ -131,13 +151,13 @@ export class ElementSweep extends BackgroundLoop {
       if (!isDue) continue;
       waitedMs = 0;
       // The head of a large collection is left where all elements have expired.
-      for (const owner of elements.takeEmptied()) if (this.#isLead(owner)) await this.#locks.deleteIfEmpty(owner);
+      for (const owner of elements.takeEmptied()) if (this.#isLead(owner)) await this.#deleteIfEmpty(owner);
     }
   }
 
   /** Whether the local replica has a live header, and nothing that it hides. The check does not count as a use of the key for eviction. */
   async #isTidyHere(owner: Address): Promise<boolean> {
-    const { replica, world } = this.#node;
+    const { replica, world } = this.node;
     const looked = this.#looked.get(owner.name);
 
     return new Promise((resolve) => {
@@ -158,20 +178,20 @@ export class ElementSweep extends BackgroundLoop {
 
   /** To delete rows is part of what a client has asked for, and frees memory. So only the search for them waits for the governor. */
   async #sweep(owner: Address): Promise<void> {
-    const { replica, world } = this.#node;
+    const { replica, world } = this.node;
     const { space } = replica;
     let pauseMs = SWEEP_PAUSE_MS;
     for (let step: Step | undefined = FIRST_STEP; step !== undefined; ) {
       const isShort = space.bytes > space.bytesMax * SHORT_SHARE;
       if (isShort || step.hasDeleted) await this.pause.sleep(isShort ? SWEEP_PAUSE_MS : pauseMs);
-      else if (!(await this.#governor.admit('flushing', ROWS_AT_ONCE))) return;
+      else if (!(await this.governor.admit('flushing', ROWS_AT_ONCE))) return;
       if (this.pause.isStopped) return;
       const from: string = step.from;
       step = await this.#withLock(owner, async () => {
         const beganUs = world.clock.monotonicUs();
         const next = await this.#deleteSome(owner, from);
         // Commands on a new value of the key get at least half of the time.
-        const tookMs = this.#locks.isAwaited(owner) ? (world.clock.monotonicUs() - beganUs) / 1000 : 0;
+        const tookMs = this.locks.table.isAwaited(owner.name) ? (world.clock.monotonicUs() - beganUs) / 1000 : 0;
         pauseMs = Math.max(SWEEP_PAUSE_MS, tookMs);
         return next;
       });
@@ -179,20 +199,42 @@ export class ElementSweep extends BackgroundLoop {
   }
 
   #isLead(owner: Address): boolean {
-    return isLeader(this.#node, owner);
+    return isLeader(this.node, owner);
   }
 
+  /** Runs `use` while the key is locked. Undefined: this node may lack committed writes of a strict key. */
   async #withLock<T>(owner: Address, use: () => Promise<T>): Promise<T | undefined> {
-    const locked = await this.#locks.withLock(owner, use);
-    return locked === undefined ? this.#giveUp(owner) : locked.result;
+    const { strict, table } = this.locks;
+    const isStrict = strict.covers(owner);
+    if (isStrict && !(await strict.touch(owner))) return this.#giveUp(owner);
+    await new Promise<void>((resolve) => table.lock(owner.name, resolve));
+    try {
+      return isStrict && !strict.leads(owner) ? this.#giveUp(owner) : await use();
+    } finally {
+      table.unlock(owner.name);
+    }
+  }
+
+  /** Deletes the key if its collection has no element left. */
+  #deleteIfEmpty(owner: Address): Promise<unknown> {
+    const { executor, strict } = this.locks;
+    if (strict.covers(owner)) return strict.touch(owner);
+    return new Promise((resolve) => executor.submit(new CommandsJob(owner, [OPEN_ONLY], resolve), owner));
+  }
+
+  /** The row of a strict key. Undefined: it is not in memory, or has expired without a deletion so far. */
+  #decidedRow(owner: Address): ObjectBytes | null | undefined {
+    const head = this.node.replica.peek(owner);
+    if (!head) return head;
+    return tidiedValue(head, this.node.world.clock.nowMs()) === undefined ? Buffer.from(head) : undefined;
   }
 
   /** Deletes some rows, from an element on. Returns where to go on. Undefined: there is no more. */
   async #deleteSome(owner: Address, from: string): Promise<Step | undefined> {
-    const node = this.#node;
+    const node = this.node;
     const keyspace = node.keyspaces.ofRow(owner);
-    const isStrict = this.#locks.isStrict(owner);
-    let head = isStrict ? this.#locks.decidedRow(owner) : await this.#read(owner, keyspace);
+    const isStrict = this.locks.strict.covers(owner);
+    let head = isStrict ? this.#decidedRow(owner) : await this.#read(owner, keyspace);
     // Where nothing says that the collection is no more, a replica may have missed its head, and have its elements. So all are asked.
     if (head !== undefined && !isStrict && !isProof(head))
       head = await this.#read(owner, { ...keyspace, r: keyspace.n, sloppy: false });
@@ -226,7 +268,7 @@ export class ElementSweep extends BackgroundLoop {
     return new Promise((resolve) => {
       const done = (_state: undefined, failure: Failure | undefined, object: ObjectBytes | undefined): void =>
         resolve(failure === undefined ? (object ? Buffer.from(object) : null) : undefined);
-      new GetOperation(this.#node, owner, undefined, done, keyspace).start();
+      new GetOperation(this.node, owner, undefined, done, keyspace).start();
     });
   }
 
@@ -237,7 +279,7 @@ export class ElementSweep extends BackgroundLoop {
     hidden: VersionVector,
     isFirst: boolean,
   ): ((dot: Dot, name: string) => boolean) | undefined {
-    const { hybridClock, replica, world } = this.#node;
+    const { hybridClock, replica, world } = this.node;
     const nowMs = world.clock.nowMs();
     // Counters may be far from the time of day.
     const ageMs = (counter: number): number => hybridClock.ageMs(counter);

@@ -30,11 +30,6 @@ const TAKEN = Buffer.of(1);
 const NOT_TAKEN = Buffer.alloc(0);
 
 export class ExpiredKeys {
-  readonly #world: Pick<World, 'clock' | 'timers'>;
-  readonly #peers: PeerSet;
-  readonly #routes: Pick<Routes, 'placement' | 'partitionCount'>;
-  readonly #keyspaces: Pick<Keyspaces, 'ofRow'>;
-  readonly #selfId: NodeId;
   /** When each node was reached last, in ms since 1970. For this node: when it first reached the last of the others. */
   readonly #sinceMs = new Map<NodeId, number>();
   /** Those of which somebody has told lately, the oldest first. */
@@ -43,17 +38,12 @@ export class ExpiredKeys {
   #heard: Heard | undefined;
 
   constructor(
-    world: Pick<World, 'clock' | 'timers'>,
-    peers: PeerSet,
-    routes: Pick<Routes, 'placement' | 'partitionCount'>,
-    keyspaces: Pick<Keyspaces, 'ofRow'>,
-    selfId: NodeId,
+    private readonly world: Pick<World, 'clock' | 'timers'>,
+    private readonly peers: PeerSet,
+    private readonly routes: Pick<Routes, 'placement' | 'partitionCount'>,
+    private readonly keyspaces: Pick<Keyspaces, 'ofRow'>,
+    private readonly selfId: NodeId,
   ) {
-    this.#world = world;
-    this.#peers = peers;
-    this.#routes = routes;
-    this.#keyspaces = keyspaces;
-    this.#selfId = selfId;
     this.#sinceMs.set(selfId, world.clock.nowMs());
     peers.onAdded((peer) => {
       peer.onReachableChange((reachable) => {
@@ -74,15 +64,15 @@ export class ExpiredKeys {
   /** The own replica has let go of a key. */
   readonly left = (address: Address, expiryMs: number): void => {
     if (isElement(address)) return;
-    if (this.#left.length === 0) this.#world.timers.endOfTurn(() => void this.#tell(this.#left.splice(0), []));
+    if (this.#left.length === 0) this.world.timers.endOfTurn(() => void this.#tell(this.#left.splice(0), []));
     this.#left.push({ address, expiryMs });
   };
 
   /** Answers `QUERY_KIND.expired`: keys of which another replica has let go. */
   readonly answer: AnswerQuery = (_from, body, answer) => {
-    const keys = readKeys(body, this.#routes.partitionCount);
+    const keys = readKeys(body, this.routes.partitionCount);
     // Whoever asks finds another one, or tells by itself.
-    const isTeller = this.#heard !== undefined && keys?.every(({ expiryMs }) => this.#wasThere(this.#selfId, expiryMs));
+    const isTeller = this.#heard !== undefined && keys?.every(({ expiryMs }) => this.#wasThere(this.selfId, expiryMs));
     if (isTeller) for (const key of keys ?? []) this.#tellOf(key);
     answer(isTeller ? TAKEN : NOT_TAKEN);
   };
@@ -98,7 +88,7 @@ export class ExpiredKeys {
       addTo(byTeller, teller, key);
     }
     for (const [teller, some] of byTeller) {
-      const peer = this.#peers.get(teller);
+      const peer = this.peers.get(teller);
       if (peer === undefined) for (const key of some) this.#tellOf(key);
       else {
         for (const part of inPartsOfBytes(some, ({ address }) => address.key.length, EXPIRED_TOLD_BYTES)) {
@@ -112,7 +102,7 @@ export class ExpiredKeys {
   }
 
   #tellerOf({ address, expiryMs }: ExpiredKey, except: readonly NodeId[]): NodeId | undefined {
-    const { targets } = this.#routes.placement(address.partition, this.#keyspaces.ofRow(address).n);
+    const { targets } = this.routes.placement(address.partition, this.keyspaces.ofRow(address).n);
     return targets.find(
       (target) => isReachable(target) && !except.includes(target.id) && this.#wasThere(target.id, expiryMs),
     )?.id;

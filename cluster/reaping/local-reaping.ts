@@ -36,38 +36,18 @@ export interface EarlyReaping {
 }
 
 export class LocalReaping {
-  readonly #clock: Clock;
-  readonly #hybridClock: HybridClock;
-  readonly #replica: Replica;
-  readonly #counters: Counters;
-  readonly #routes: Routes;
-  readonly #keyspaces: Keyspaces;
-  readonly #forgotten: Forgotten;
-  readonly #ageMs: number;
-  readonly #early: EarlyReaping | undefined;
-
   /** `ageMs`: see `reapingAgeMs`. Without `early` only what is old may go. */
   constructor(
-    clock: Clock,
-    hybridClock: HybridClock,
-    replica: Replica,
-    routes: Routes,
-    keyspaces: Keyspaces,
-    counters: Counters,
-    forgotten: Forgotten,
-    ageMs: number,
-    early?: EarlyReaping,
-  ) {
-    this.#clock = clock;
-    this.#hybridClock = hybridClock;
-    this.#replica = replica;
-    this.#routes = routes;
-    this.#keyspaces = keyspaces;
-    this.#counters = counters;
-    this.#forgotten = forgotten;
-    this.#ageMs = ageMs;
-    this.#early = early;
-  }
+    private readonly clock: Clock,
+    private readonly hybridClock: HybridClock,
+    private readonly replica: Replica,
+    private readonly routes: Routes,
+    private readonly keyspaces: Keyspaces,
+    private readonly counters: Counters,
+    private readonly forgotten: Forgotten,
+    private readonly ageMs: number,
+    private readonly early?: EarlyReaping,
+  ) {}
 
   /**
    * This node's answer for each candidate of a round. In the rounds that drop keys, a yes means that the key has left
@@ -75,20 +55,20 @@ export class LocalReaping {
    */
   async ask(round: number, partition: Partition, candidates: readonly Candidate[]): Promise<boolean[]> {
     const isOld = round === ROUND_HELD || round === ROUND_DROP;
-    const isRefused = !this.#mayReap(partition) || !(isOld || this.#early?.isInReach() === true);
+    const isRefused = !this.#mayReap(partition) || !(isOld || this.early?.isInReach() === true);
     const drops = round === ROUND_DROP || round === ROUND_DROP_YOUNG;
     if (isRefused || (drops && !(await this.#noteForgotten(partition)))) return candidates.map(() => false);
     const answers = await this.#answerAll(round, candidates);
     if (isOld || round === ROUND_DROP_YOUNG || !answers.includes(true)) return answers;
     // The others forget the deletion once this node has said yes. A loss of power must not leave it with an older value then. What is old
     // needs no sync: a node whose disk is as it was before the grace starts over.
-    const fault = await this.#early?.sync();
+    const fault = await this.early?.sync();
     return fault === undefined ? answers : candidates.map(() => false);
   }
 
   async #noteForgotten(partition: Partition): Promise<boolean> {
     try {
-      await this.#forgotten.note(partition);
+      await this.forgotten.note(partition);
       return true;
     } catch (error) {
       if (error instanceof StoreError) return false;
@@ -113,7 +93,7 @@ export class LocalReaping {
     if (
       question === undefined ||
       !ROUNDS.includes(question.round) ||
-      question.partition >= this.#routes.partitionCount
+      question.partition >= this.routes.partitionCount
     ) {
       answer(Buffer.alloc(0));
       return;
@@ -124,7 +104,7 @@ export class LocalReaping {
 
   /** The node that asks may not have heard yet that the partition moves. */
   #mayReap(partition: Partition): boolean {
-    return this.#replica.serves(partition) && !this.#routes.inMotion(partition, this.#keyspaces.ns);
+    return this.replica.serves(partition) && !this.routes.inMotion(partition, this.keyspaces.ns);
   }
 
   /** `held`: what this node has of the key. Undefined: it could not be read. */
@@ -136,36 +116,36 @@ export class LocalReaping {
   ): void {
     const { address } = candidate;
     if (round === ROUND_ABSENT) {
-      answer(held === null && this.#replica.isStored(address) && this.#early?.isHandedOver(address) === false);
+      answer(held === null && this.replica.isStored(address) && this.early?.isHandedOver(address) === false);
       return;
     }
     const isVersion = held != null && versionFingerprint(held) === candidate.fingerprint;
     const isYoung = round === ROUND_HELD_YOUNG || round === ROUND_DROP_YOUNG;
-    const nowMs = this.#clock.nowMs();
+    const nowMs = this.clock.nowMs();
     const mayGo =
       isVersion &&
       (isYoung
-        ? newestLiveSibling(held, nowMs) < 0 && this.#replica.isStored(address)
-        : isReapable(held, nowMs, this.#hybridClock, this.#ageMs));
+        ? newestLiveSibling(held, nowMs) < 0 && this.replica.isStored(address)
+        : isReapable(held, nowMs, this.hybridClock, this.ageMs));
     const drops = round === ROUND_DROP || round === ROUND_DROP_YOUNG;
     if (!mayGo || !drops) answer(mayGo);
     else if (!this.#dropOne(candidate, answer)) answer(false);
   }
 
   #dropOne({ address, fingerprint }: Candidate, done: (left: boolean) => void): boolean {
-    const dropped = this.#replica.drop(address, fingerprint, {
+    const dropped = this.replica.drop(address, fingerprint, {
       stored: (failure) => done(failure === undefined),
     });
-    if (dropped) this.#counters.reaped_keys++;
+    if (dropped) this.counters.reaped_keys++;
     return dropped;
   }
 
   /** Calls `take` once, in the turn in which the state of the key is certain. */
   #whenKnown({ address }: Candidate, take: (held: Buffer | null | undefined) => void): void {
-    const known = this.#replica.peek(address);
+    const known = this.replica.peek(address);
     if (known !== undefined) take(known);
     else {
-      this.#replica.load(address, {
+      this.replica.load(address, {
         loaded: (failure, object) => take(failure === undefined ? (object ?? null) : undefined),
       });
     }

@@ -17,19 +17,17 @@ import { readU64, writeU64 } from '../version/words.js';
 export type PartitionTime = 'settled' | 'apart' | 'until' | 'forgot';
 
 export class PartitionTimes {
-  readonly #store: Store;
-  readonly #name: PartitionTime;
   readonly #times = new Map<Partition, number>();
 
-  constructor(store: Store, name: PartitionTime) {
-    this.#store = store;
-    this.#name = name;
-  }
+  constructor(
+    private readonly store: Store,
+    private readonly name: PartitionTime,
+  ) {}
 
   /** Rejects with `StoreError`. */
   async load(partitionCount: number): Promise<void> {
     const partitions = Array.from({ length: partitionCount }, (_, partition) => partition as Partition);
-    const rows = await Promise.all(partitions.map((partition) => readRow(this.#store, this.#keyOf(partition))));
+    const rows = await Promise.all(partitions.map((partition) => readRow(this.store, this.#keyOf(partition))));
     for (const partition of partitions) {
       const row = rows[partition];
       if (row !== undefined) this.#times.set(partition, readU64(row, 0));
@@ -46,11 +44,11 @@ export class PartitionTimes {
     const value = Buffer.alloc(8);
     writeU64(value, 0, ms);
     const rows = partitions.map((partition) => ({ key: this.#keyOf(partition), value }));
-    await writeRows(this.#store, rows, sync);
+    await writeRows(this.store, rows, sync);
     for (const partition of partitions) this.#times.set(partition, ms);
   }
 
   #keyOf(partition: Partition): Buffer {
-    return storageKey(STORAGE_KIND.meta, partition, 0, this.#name);
+    return storageKey(STORAGE_KIND.meta, partition, 0, this.name);
   }
 }

@@ -21,25 +21,21 @@ import {
 } from './reap-question.js';
 
 export class ReapingRounds {
-  readonly #routes: Routes;
-  readonly #keyspaces: Keyspaces;
-  readonly #local: LocalReaping;
-
-  constructor(routes: Routes, keyspaces: Keyspaces, local: LocalReaping) {
-    this.#routes = routes;
-    this.#keyspaces = keyspaces;
-    this.#local = local;
-  }
+  constructor(
+    private readonly routes: Routes,
+    private readonly keyspaces: Keyspaces,
+    private readonly local: LocalReaping,
+  ) {}
 
   /** While a partition moves nobody is: who is yet to hold it may be given an older value than what is forgotten. */
   isFirstPrimary(partition: Partition): boolean {
-    if (this.#routes.inMotion(partition, this.#keyspaces.ns)) return false;
-    return this.#keyspaces.ns.every((n) => this.#routes.placement(partition, n).ownPlace === 0);
+    if (this.routes.inMotion(partition, this.keyspaces.ns)) return false;
+    return this.keyspaces.ns.every((n) => this.routes.placement(partition, n).ownPlace === 0);
   }
 
   /** The partitions of which this node `isFirstPrimary`. */
   firstOf(): Partition[] {
-    return this.#routes.own(this.#keyspaces.ns[0] ?? 1).filter((partition) => this.isFirstPrimary(partition));
+    return this.routes.own(this.keyspaces.ns[0] ?? 1).filter((partition) => this.isFirstPrimary(partition));
   }
 
   /**
@@ -51,18 +47,18 @@ export class ReapingRounds {
    */
   async reap(partition: Partition, n: number, candidates: readonly Candidate[], isYoung = false): Promise<void> {
     if (!this.isFirstPrimary(partition)) return;
-    const { targets, n: primaryCount } = this.#routes.placement(partition, n);
+    const { targets, n: primaryCount } = this.routes.placement(partition, n);
     const asked = isYoung ? targets : targets.slice(0, primaryCount);
     if (!asked.every(isReachable)) return;
     const primaries = peersOf(targets.slice(0, primaryCount));
     const [hold, drop] = isYoung ? [ROUND_HELD_YOUNG, ROUND_DROP_YOUNG] : [ROUND_HELD, ROUND_DROP];
-    const own = await this.#local.ask(hold, partition, candidates);
+    const own = await this.local.ask(hold, partition, candidates);
     const ownHeld = candidates.filter((_, at) => own[at]);
     const held = await agreed(hold, partition, primaries, ownHeld);
     // In this order: nodes that hold the deletion no longer hand on an older value.
     const others = isYoung ? peersOf(targets.slice(primaryCount)) : [];
     const dropped = await agreed(drop, partition, primaries, await agreed(ROUND_ABSENT, partition, others, held));
-    if (dropped.length > 0) await this.#local.ask(drop, partition, dropped);
+    if (dropped.length > 0) await this.local.ask(drop, partition, dropped);
   }
 }
 

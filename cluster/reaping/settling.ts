@@ -49,8 +49,6 @@ interface Judged {
 }
 
 export class Settling extends BackgroundLoop {
-  readonly #parts: SettlingParts;
-  readonly #graceMs: number;
   readonly #settledAt: PartitionTimes;
   readonly #apartAt: PartitionTimes;
   readonly #asideUntil: PartitionTimes;
@@ -68,10 +66,11 @@ export class Settling extends BackgroundLoop {
   readonly #startedUs: number;
   #loggedUs: number | undefined;
 
-  constructor(parts: SettlingParts, graceMs: number) {
+  constructor(
+    private readonly parts: SettlingParts,
+    private readonly graceMs: number,
+  ) {
     super(parts.world.timers);
-    this.#parts = parts;
-    this.#graceMs = graceMs;
     this.#settledAt = new PartitionTimes(parts.store, 'settled');
     this.#apartAt = new PartitionTimes(parts.store, 'apart');
     this.#asideUntil = new PartitionTimes(parts.store, 'until');
@@ -84,7 +83,7 @@ export class Settling extends BackgroundLoop {
    * `StoreError`.
    */
   async prepare(): Promise<void> {
-    const { forgotten, heldBack, identity, replica, routes, store, world } = this.#parts;
+    const { forgotten, heldBack, identity, replica, routes, store, world } = this.parts;
     const { partitionCount } = routes;
     await Promise.all([this.#settledAt.load(partitionCount), forgotten.load(partitionCount)]);
     const { aside } = identity;
@@ -108,7 +107,7 @@ export class Settling extends BackgroundLoop {
   }
 
   override start(): void {
-    if (this.#parts.identity.aside !== undefined) super.start();
+    if (this.parts.identity.aside !== undefined) super.start();
   }
 
   /** Partitions for which this node may not be read yet. */
@@ -128,7 +127,7 @@ export class Settling extends BackgroundLoop {
 
   /** What this node tells others about itself. */
   readonly stateOf = (partition: Partition): NodeState => {
-    const { forgotten, identity } = this.#parts;
+    const { forgotten, identity } = this.parts;
     const { aside, bornMs, gap } = identity;
     const forgotMs = forgotten.lastMs(partition);
     if (!this.#open.has(partition)) {
@@ -142,7 +141,7 @@ export class Settling extends BackgroundLoop {
   };
 
   protected async run(): Promise<void> {
-    const { heldBack, identity, world } = this.#parts;
+    const { heldBack, identity, world } = this.parts;
     for (let rounds = 1; !this.pause.isStopped && this.#open.size > 0; rounds++) {
       try {
         await this.#round();
@@ -161,7 +160,7 @@ export class Settling extends BackgroundLoop {
 
   #report(error: unknown): void {
     if (!(error instanceof StoreError)) throw error;
-    this.#parts.world.log.error({ reason: error.message }, 'partitions could not be settled');
+    this.parts.world.log.error({ reason: error.message }, 'partitions could not be settled');
   }
 
   /** Settles what holds, and sees to it that nobody waits for the rest. Rejects with `StoreError`. */
@@ -170,7 +169,7 @@ export class Settling extends BackgroundLoop {
     // Together, so that one write of the store is enough. Most often these are all.
     await this.#settled([...this.#open].filter((partition) => !this.#aside.has(partition) && this.#isValid(partition)));
     this.#look();
-    for (const partition of this.#parts.heldBack?.held() ?? []) {
+    for (const partition of this.parts.heldBack?.held() ?? []) {
       if (this.pause.isStopped) return;
       await this.#clear(partition);
     }
@@ -186,7 +185,7 @@ export class Settling extends BackgroundLoop {
   }
 
   #isValid(partition: Partition): boolean {
-    return this.#parts.keyspaces.ns.every((n) => this.#judge(partition, n).verdict === 'valid');
+    return this.parts.keyspaces.ns.every((n) => this.#judge(partition, n).verdict === 'valid');
   }
 
   /**
@@ -194,7 +193,7 @@ export class Settling extends BackgroundLoop {
    * write can succeed, all stays in its place. Rejects with `StoreError`.
    */
   async #clear(partition: Partition): Promise<void> {
-    const { heldBack, hybridClock, keyspaces, store } = this.#parts;
+    const { heldBack, hybridClock, keyspaces, store } = this.parts;
     if (heldBack === undefined) return;
     if (!this.#isValid(partition)) {
       const isKnown = keyspaces.ns.some((n) => typeof this.#judge(partition, n).verdict === 'number');
@@ -214,7 +213,7 @@ export class Settling extends BackgroundLoop {
 
   /** Rejects with `StoreError`. */
   async #settleAside(): Promise<void> {
-    const { heldBack, keyspaces } = this.#parts;
+    const { heldBack, keyspaces } = this.parts;
     for (const partition of [...this.#aside]) {
       if (heldBack?.isHeld(partition) === true) continue;
       let settled = true;
@@ -227,7 +226,7 @@ export class Settling extends BackgroundLoop {
   }
 
   #isWritable(partition: Partition): boolean {
-    const { keyspaces, routes } = this.#parts;
+    const { keyspaces, routes } = this.parts;
     return keyspaces.rows().some(({ n, w, sloppy }) => {
       const { targets } = routes.placement(partition, n);
       return countReachable(targets, 0, sloppy ? targets.length : n) >= w;
@@ -236,7 +235,7 @@ export class Settling extends BackgroundLoop {
 
   /** Until when this node has kept up to date what it has to settle. */
   #sinceMs(partition: Partition): number {
-    const { forgotten, identity } = this.#parts;
+    const { forgotten, identity } = this.parts;
     const awayMs = identity.aside?.sinceMs ?? 0;
     if (this.#aside.has(partition)) return this.#asideUntil.of(partition) || awayMs;
     // What it has forgotten itself it does not have.
@@ -244,11 +243,11 @@ export class Settling extends BackgroundLoop {
   }
 
   #ranForMs(): number {
-    return (this.#parts.world.clock.monotonicUs() - this.#startedUs) / 1000;
+    return (this.parts.world.clock.monotonicUs() - this.#startedUs) / 1000;
   }
 
   async #askAll(): Promise<Answers> {
-    const { keyspaces, routes } = this.#parts;
+    const { keyspaces, routes } = this.parts;
     const peers = new Set<Peer>();
     for (const partition of this.#open) {
       for (const n of keyspaces.ns) {
@@ -270,7 +269,7 @@ export class Settling extends BackgroundLoop {
     const awaited = new Set<NodeId>();
     let isServed = false;
     for (const partition of this.#open) {
-      for (const { n, r } of this.#parts.keyspaces.rows()) {
+      for (const { n, r } of this.parts.keyspaces.rows()) {
         const { verdict, peers, states } = this.#judge(partition, n);
         const idle = peers.filter((_, at) => states[at]?.servesSinceMs === undefined);
         if (peers.length - idle.length >= r) isServed = true;
@@ -283,7 +282,7 @@ export class Settling extends BackgroundLoop {
 
   /** For the keys of the partition in keyspaces with N = `n`, which have the same primaries. */
   #judge(partition: Partition, n: number): Judged {
-    const { hybridClock, routes } = this.#parts;
+    const { hybridClock, routes } = this.parts;
     const placement = routes.placement(partition, n);
     const primaries = placement.targets.slice(0, placement.n);
     const peers = primaries.flatMap(({ peer }) => (peer === undefined ? [] : [peer]));
@@ -291,13 +290,13 @@ export class Settling extends BackgroundLoop {
       readNodeState(this.#answers.get(peer) ?? Buffer.alloc(0), partition, routes.partitionCount),
     );
     const isOver = this.#ranForMs() > ALL_AWAITED_MS;
-    const absence = { sinceMs: this.#sinceMs(partition), graceMs: this.#graceMs, isOver };
+    const absence = { sinceMs: this.#sinceMs(partition), graceMs: this.graceMs, isOver };
     return { verdict: judge(states, absence, hybridClock), peers, states };
   }
 
   /** Settles these keys. Returns whether that is done. */
   async #settleClass(partition: Partition, n: number): Promise<boolean> {
-    const { forgotten, routes } = this.#parts;
+    const { forgotten, routes } = this.parts;
     const { verdict, peers } = this.#judge(partition, n);
     if (verdict === 'wait') return false;
     if (verdict === 'valid') return this.#rows.empty(partition, n, 'merge back');
@@ -312,7 +311,7 @@ export class Settling extends BackgroundLoop {
   }
 
   async #settled(partitions: readonly Partition[]): Promise<void> {
-    const { heldBack, hybridClock, replica } = this.#parts;
+    const { heldBack, hybridClock, replica } = this.parts;
     if (partitions.length === 0) return;
     await this.#settledAt.note(partitions, hybridClock.nowMs(), true);
     for (const partition of partitions) {
@@ -324,7 +323,7 @@ export class Settling extends BackgroundLoop {
   }
 
   #logWaiting(): void {
-    const { log, clock } = this.#parts.world;
+    const { log, clock } = this.parts.world;
     const nowUs = clock.monotonicUs();
     if (this.#loggedUs !== undefined && nowUs - this.#loggedUs < WAITING_LOG_PERIOD_MS * 1000) return;
     this.#loggedUs = nowUs;

@@ -10,6 +10,7 @@
 
 import { addTo } from '../add-to.js';
 import { LEADER_GONE } from '../executor/locked-key.js';
+import type { Slot } from '../executor/slot.js';
 import type { StrictTransaction } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
@@ -17,6 +18,10 @@ import type { RowsToWrite } from '../quorum/row-put.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
+import { TOMBSTONE } from '../updates/held.js';
+import { siblingsIn } from '../version/codec.js';
+import type { Written } from '../version/encoded.js';
+import { foldSiblings } from '../version/folded.js';
 import { joinClocks, type VersionVector } from '../version/object.js';
 import { readable } from '../wire/byte-fields.js';
 import { decode } from '../wire/codecs.js';
@@ -24,6 +29,7 @@ import { applyRows } from './apply-rows.js';
 import type { Reply } from './calls.js';
 import { askFate } from './fate.js';
 import { AGAIN_MS, END_LATER_MS, FATE_MS_MAX, VOTE_BYTES_MAX } from './limits.js';
+import { tidiedValue } from './one-value.js';
 import { FATE, VERDICT, type Voted } from './questions.js';
 import { noMajority, placeOf, type StrictNode } from './strict-node.js';
 import { Agreements, idsOf, mayBeMajority, type StrictPlace, type Terms, type Vote, type VoteId } from './terms.js';
@@ -91,6 +97,23 @@ export class StrictCommit implements StrictTransaction {
       this.learned(place, terms);
     }
     return true;
+  }
+
+  tidied(slot: Slot): Written | undefined {
+    const { counters, world } = this.node;
+    const nowMs = world.clock.nowMs();
+    const { object, key } = slot;
+    if (object === null || slot.oneRow?.isChanged === true) return undefined;
+    // All fields of a many-row hash have expired.
+    const isEmptied = object === key.object && key.summary?.count === 0 && slot.manyRows?.isMissing !== false;
+    const written = isEmptied ? TOMBSTONE : tidiedValue(object, nowMs);
+    if (written === undefined) return undefined;
+    const values = object === key.object ? foldSiblings(siblingsIn(object), nowMs).length : 1;
+    if (values > 1) {
+      counters.strict_siblings_settled++;
+      world.log.warn({ key: key.address.key, values }, 'a strict key had siblings: the newest stays');
+    }
+    return written;
   }
 
   rowsAhead(owner: Address): RowsToWrite {

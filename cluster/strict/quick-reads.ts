@@ -4,7 +4,6 @@
  */
 
 import { addTo } from '../add-to.js';
-import { tidiedValue } from '../executor/one-value.js';
 import type { QuickDone } from '../executor/strict-keys.js';
 import { inParts } from '../in-parts.js';
 import type { Address } from '../ring/address.js';
@@ -13,6 +12,7 @@ import type { ObjectBytes } from '../version/codec.js';
 import { joinBytes, objectAlone } from '../version/encoded.js';
 import type { Peer } from '../wire/peer.js';
 import { EXPIRES_SOON_MS, QUICK_READ_MS_MAX, READS_A_STEP } from './limits.js';
+import { tidiedValue } from './one-value.js';
 import { placeOf, type StrictNode } from './strict-node.js';
 import type { StrictPlace, Terms } from './terms.js';
 import type { Voting } from './voting.js';

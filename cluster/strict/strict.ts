@@ -2,7 +2,6 @@
 
 import { Pause } from '../background/pause.js';
 import type { BackgroundTask } from '../background/task.js';
-import { tidiedValue } from '../executor/one-value.js';
 import type { KeysGiven, QuickDone, StrictKeys, StrictTransaction } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
@@ -20,6 +19,7 @@ import { flushAtVoters } from './flushing.js';
 import { Folders } from './folders.js';
 import { give } from './giving.js';
 import { AGAIN_MS, MAJORITY_WAIT_MS, STOP_MS_MAX, TURNING_WAIT_MS } from './limits.js';
+import { tidiedValue } from './one-value.js';
 import { serveRows } from './own-rows.js';
 import { questionsOf } from './questions.js';
 import { QuickReads } from './quick-reads.js';

@@ -34,13 +34,10 @@ const DEFAULTS: ProducerSettings = { durationSeconds: 100, namesMax: 100 };
 export class Producers {
   /** The producer that was heard of last comes last, and so does what it has added last. */
   readonly #added = new Map<string, Map<string, Added>>();
-  readonly #parts: StreamParts;
   #settings = DEFAULTS;
   #isInOrder = true;
 
-  constructor(parts: StreamParts) {
-    this.#parts = parts;
-  }
+  constructor(private readonly parts: StreamParts) {}
 
   get settings(): ProducerSettings {
     return this.#settings;
@@ -55,7 +52,7 @@ export class Producers {
     const value = Buffer.allocUnsafe(8);
     value.writeUInt32BE(durationSeconds, 0);
     value.writeUInt32BE(namesMax, 4);
-    this.#parts.put(PART.settings, value);
+    this.parts.put(PART.settings, value);
   }
 
   /** Takes what was there before. Undefined: it is gone. */
@@ -91,7 +88,7 @@ export class Producers {
     const value = Buffer.allocUnsafe(ID_BYTES + 8);
     value.write(id, 0, 'latin1');
     value.writeBigUInt64BE(BigInt(nowMs), ID_BYTES);
-    this.#parts.put(elementName(insertion), value);
+    this.parts.put(elementName(insertion), value);
     const { producer } = insertion;
     const own = this.#added.get(producer);
     for (const [name, added] of own ?? []) {
@@ -155,7 +152,7 @@ export class Producers {
 
   #forget(insertion: Insertion): void {
     this.#drop(insertion);
-    this.#parts.delete(elementName(insertion));
+    this.parts.delete(elementName(insertion));
   }
 
   #forgetAll(producer: string): void {

@@ -33,11 +33,8 @@ export class StreamCounts {
   lastId = LOWEST_ID;
   deletedId = LOWEST_ID;
   readonly #byWriter = new Map<string, Own>();
-  readonly #parts: StreamParts;
 
-  constructor(parts: StreamParts) {
-    this.#parts = parts;
-  }
+  constructor(private readonly parts: StreamParts) {}
 
   /** How many entries there ever were. */
   get added(): number {
@@ -57,19 +54,19 @@ export class StreamCounts {
   }
 
   set added(wanted: number) {
-    const { writer } = this.#parts;
+    const { writer } = this.parts;
     const { named, repeated } = this;
     for (const name of [...this.#byWriter.keys()]) {
       if (name === writer) continue;
       this.#byWriter.delete(name);
-      this.#parts.delete(PART.counts + name);
+      this.parts.delete(PART.counts + name);
     }
     Object.assign(this.#own(writer), { added: wanted, named, repeated });
   }
 
   /** Of a stream that has had one writer. */
   setNamings(named: number, repeated: number): void {
-    Object.assign(this.#own(this.#parts.writer), { named, repeated });
+    Object.assign(this.#own(this.parts.writer), { named, repeated });
   }
 
   take(name: string, value: Buffer): void {
@@ -88,7 +85,7 @@ export class StreamCounts {
 
   /** An entry is added now. Returns its number, which its writer uses once. */
   add(id: string): number {
-    const own = this.#own(this.#parts.writer);
+    const own = this.#own(this.parts.writer);
     this.lastId = id;
     own.added++;
     return own.next++;
@@ -96,7 +93,7 @@ export class StreamCounts {
 
   /** A producer has named an entry. `isAgain`: it had done so before. */
   name(isAgain: boolean): void {
-    this.#own(this.#parts.writer)[isAgain ? 'repeated' : 'named']++;
+    this.#own(this.parts.writer)[isAgain ? 'repeated' : 'named']++;
   }
 
   deleted(id: string): void {
@@ -105,7 +102,7 @@ export class StreamCounts {
 
   /** Writes what this node knows. */
   save(): void {
-    const { writer } = this.#parts;
+    const { writer } = this.parts;
     const { name, next, added, named, repeated } = this.#own(writer);
     const isNamed = named + repeated > 0;
     const value = allocBytes(isNamed ? ALL_BYTES : BYTES);
@@ -117,13 +114,13 @@ export class StreamCounts {
       value.writeBigUInt64BE(BigInt(named), BYTES);
       value.writeBigUInt64BE(BigInt(repeated), BYTES + 8);
     }
-    this.#parts.put(name, value);
+    this.parts.put(name, value);
   }
 
   #own(writer: string): Own {
     const known = this.#byWriter.get(writer);
     if (known !== undefined) return known;
-    const own = { name: PART.counts + writer, next: this.#parts.counter, added: 0, named: 0, repeated: 0 };
+    const own = { name: PART.counts + writer, next: this.parts.counter, added: 0, named: 0, repeated: 0 };
     this.#byWriter.set(writer, own);
     return own;
   }

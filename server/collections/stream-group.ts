@@ -36,14 +36,12 @@ const ID_BYTES = 16;
 const CONSUMER_BYTES = 16;
 
 export class Group {
-  readonly name: string;
   lastId = LOWEST_ID;
   /** Undefined: it can't be told. */
   entriesRead: number | undefined;
   readonly pending = new Ranked<Pending>();
   readonly #consumers = new Map<string, Consumer>();
   #passed = new PassedEntries();
-  readonly #parts: StreamParts;
   /** The names of the elements that say what it has had. Without one, the group does not exist. */
   readonly #notes = new Set<string>();
   /** Entries up to the last id that it never had, in order. Made when they are first needed. */
@@ -51,10 +49,10 @@ export class Group {
   /** Made when it is first needed. */
   #delivered: DeliveryOrder | undefined;
 
-  constructor(name: string, parts: StreamParts) {
-    this.name = name;
-    this.#parts = parts;
-  }
+  constructor(
+    readonly name: string,
+    private readonly parts: StreamParts,
+  ) {}
 
   get exists(): boolean {
     return this.#notes.size > 0;
@@ -182,14 +180,14 @@ export class Group {
 
   /** Writes what it has had. */
   save(): void {
-    const own = groupPart(PART.group, this.name, this.#parts.writer);
-    for (const name of this.#notes) if (name !== own) this.#parts.delete(name);
+    const own = groupPart(PART.group, this.name, this.parts.writer);
+    for (const name of this.#notes) if (name !== own) this.parts.delete(name);
     this.#notes.clear();
     this.#notes.add(own);
     const writer = new FieldWriter().raw(Buffer.from(this.lastId, 'latin1'));
     writer.u64(this.entriesRead === undefined ? 0 : Math.min(this.entriesRead + 1, Number.MAX_SAFE_INTEGER));
     this.#passed.write(writer);
-    this.#parts.put(own, writer.finish());
+    this.parts.put(own, writer.finish());
   }
 
   /** Whether it has still to get an entry, which may be no more, or to acknowledge it. */
@@ -201,7 +199,7 @@ export class Group {
   destroy(): void {
     for (const name of this.#consumers.keys()) this.removeConsumer(name);
     for (const { id } of [...this.pending]) this.acknowledge(id);
-    for (const name of this.#notes) this.#parts.delete(name);
+    for (const name of this.#notes) this.parts.delete(name);
     this.#notes.clear();
   }
 
@@ -221,13 +219,13 @@ export class Group {
 
   /** The consumer does something now. It exists from then on. `isActive`: it is given something. */
   see(name: string, nowMs: number, isActive = false): void {
-    if (!this.#consumers.has(name)) this.#parts.mark(NEW_CONSUMER);
+    if (!this.#consumers.has(name)) this.parts.mark(NEW_CONSUMER);
     const consumer = this.#consumer(name, nowMs);
     if (isActive) consumer.activeMs = nowMs;
     const value = Buffer.allocUnsafe(CONSUMER_BYTES);
     value.writeBigUInt64BE(BigInt(nowMs), 0);
     value.writeBigUInt64BE(BigInt(consumer.activeMs), 8);
-    this.#parts.put(groupPart(PART.consumer, this.name, name), value);
+    this.parts.put(groupPart(PART.consumer, this.name, name), value);
   }
 
   /** Returns how many entries it had not acknowledged. These are gone too. */
@@ -237,7 +235,7 @@ export class Group {
     const ids = Array.from(consumer.pending, ({ id }) => id);
     for (const id of ids) this.acknowledge(id);
     this.#consumers.delete(name);
-    this.#parts.delete(groupPart(PART.consumer, this.name, name));
+    this.parts.delete(groupPart(PART.consumer, this.name, name));
     return ids.length;
   }
 
@@ -266,13 +264,13 @@ export class Group {
   /** Returns whether it was pending. */
   acknowledge(id: string): boolean {
     if (this.#drop(id) === undefined) return false;
-    this.#parts.delete(groupPart(PART.pending, this.name, id));
+    this.parts.delete(groupPart(PART.pending, this.name, id));
     return true;
   }
 
   #put(pending: Pending): void {
     this.#keep(pending);
-    this.#parts.put(groupPart(PART.pending, this.name, pending.id), encodePending(pending));
+    this.parts.put(groupPart(PART.pending, this.name, pending.id), encodePending(pending));
   }
 
   /** An entry is not pending any more. Returns it, if it was. */
@@ -289,7 +287,7 @@ export class Group {
   /** A consumer of which nothing is left does not exist. */
   #leave(consumer: Consumer | undefined): void {
     if (consumer === undefined || consumer.pending.size > 0) return;
-    if (!this.#parts.has(groupPart(PART.consumer, this.name, consumer.name))) this.#consumers.delete(consumer.name);
+    if (!this.parts.has(groupPart(PART.consumer, this.name, consumer.name))) this.#consumers.delete(consumer.name);
   }
 
   *#missedOf(entries: Iterable<Element>): Generator<Element, void> {

@@ -94,13 +94,10 @@ export class StreamParts {
   readonly notes = new Map<string, Element>();
   /** Consumers, and the entries that they have not acknowledged. */
   readonly #others = new Map<string, Element>();
-  readonly #writing: ElementLog;
   #actor = '';
   #writer = '';
 
-  constructor(writing: ElementLog) {
-    this.#writing = writing;
-  }
+  constructor(private readonly writing: ElementLog) {}
 
   get size(): number {
     return this.notes.size + this.#others.size;
@@ -108,7 +105,7 @@ export class StreamParts {
 
   /** Who writes. Only for a command that does. */
   get writer(): string {
-    const { actor } = this.#writing.dot;
+    const { actor } = this.writing.dot;
     if (actor !== this.#actor) {
       this.#actor = actor;
       this.#writer = Buffer.from(actor, 'hex').toString('latin1');
@@ -118,12 +115,12 @@ export class StreamParts {
 
   /** Of the write that is under way. Numbers that begin here are above all that its node has used before. */
   get counter(): number {
-    return this.#writing.dot.counter;
+    return this.writing.dot.counter;
   }
 
   /** See `Writing.marks`. */
   mark(mark: number): void {
-    this.#writing.marks |= mark;
+    this.writing.marks |= mark;
   }
 
   all(): readonly Element[] {
@@ -141,14 +138,14 @@ export class StreamParts {
 
   put(name: string, value: Buffer): void {
     const elements = this.#beside(name);
-    elements.set(name, this.#writing.element(name, value, 0, undefined, elements.get(name)));
+    elements.set(name, this.writing.element(name, value, 0, undefined, elements.get(name)));
   }
 
   delete(name: string): void {
     const elements = this.#beside(name);
     const element = elements.get(name);
     if (element === undefined) return;
-    this.#writing.deleted(element);
+    this.writing.deleted(element);
     elements.delete(name);
   }
 

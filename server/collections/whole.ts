@@ -11,15 +11,12 @@ import { List } from './list.js';
 
 /** A key of any type, for a collection that takes its place. */
 class Replaceable {
-  readonly #writing: ElementLog;
   written: (Pick<Collection, 'type' | 'elements'> & { readonly expiryMs: number }) | undefined;
 
   constructor(
     readonly isMissing: boolean,
-    writing: ElementLog,
-  ) {
-    this.#writing = writing;
-  }
+    private readonly writing: ElementLog,
+  ) {}
 
   /** The elements count as written now, because the dots that they have belong to another key. */
   put(collection: Buffer, expiryMs: number): void {
@@ -28,13 +25,13 @@ class Replaceable {
   }
 
   #renewed(elements: readonly Element[]): readonly Element[] {
-    const dot = this.#writing.replaced();
+    const dot = this.writing.replaced();
     return elements.map(({ name, value, expiryMs }) => ({ name, value, dot, expiryMs }));
   }
 
   /** What two nodes write at once to one list stays apart, because the places are new. */
   #pushed(elements: readonly Element[]): readonly Element[] {
-    const list = new List([], this.#writing);
+    const list = new List([], this.writing);
     list.push(
       elements.map(({ value }) => value),
       false,

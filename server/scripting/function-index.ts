@@ -41,14 +41,11 @@ export function indexOf(libraries: Iterable<KnownLibrary>): FunctionIndex {
 
 /** Keeps an index of what the cluster knows. Each library is loaded once, when somebody asks for functions. */
 export class FunctionBook {
-  readonly #engine: ScriptEngine;
   /** Codes are never changed, only replaced. */
   readonly #loaded = new WeakMap<Buffer, KnownLibrary | string>();
   readonly #indices = new WeakMap<TextState, FunctionIndex>();
 
-  constructor(engine: ScriptEngine) {
-    this.#engine = engine;
-  }
+  constructor(private readonly engine: ScriptEngine) {}
 
   /** Loads a library and lists its functions. A text tells why that is not possible. */
   load(code: Buffer, log: ScriptHost['log']): KnownLibrary | string {
@@ -56,7 +53,7 @@ export class FunctionBook {
     if (typeof heading === 'string') return heading;
     const { name, text } = heading;
     const script = { sha: sha1(code), text };
-    const functions = this.#engine.load(script, log);
+    const functions = this.engine.load(script, log);
     const library = typeof functions === 'string' ? `ERR ${functions}` : { name, code, functions, script };
     this.#loaded.set(code, library);
     return library;

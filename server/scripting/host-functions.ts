@@ -30,14 +30,11 @@ export class HostFunctions {
   run: Run = noRun();
   /** What the code of a library has registered. */
   registered: RegisteredFunction[] = [];
-  readonly #lua: LuaMachine;
   /** The coroutine of the script, and those of the `pcall`s that it is in. They may pause. Scripts know nothing of them. */
   #threads: State[] = [];
   #calls = 0;
 
-  constructor(lua: LuaMachine) {
-    this.#lua = lua;
-  }
+  constructor(private readonly lua: LuaMachine) {}
 
   /** What runs from now on. Without a coroutine it can't pause. */
   begin(run: Run, thread?: State): void {
@@ -47,20 +44,20 @@ export class HostFunctions {
 
   /** Pushes the table that the prelude gets. */
   push(): void {
-    const { L, lua: api } = this.#lua;
-    const msgpack = new MsgpackReader(this.#lua, () => calls.takesLong());
+    const { L, lua: api } = this.lua;
+    const msgpack = new MsgpackReader(this.lua, () => calls.takesLong());
     const calls: Record<string, () => number> = {
       readMsgpack: () => msgpack.read(),
       call: () => this.#call(true),
       pcall: () => this.#call(false),
       checkcommand: () => this.#checkCommand(),
       isStopping: () => {
-        api.lua_pushboolean(this.#lua.L, this.run.stop === undefined ? 0 : 1);
+        api.lua_pushboolean(this.lua.L, this.run.stop === undefined ? 0 : 1);
         return 1;
       },
       log: () => this.#log(),
       look: () => {
-        this.#lua.watchNext();
+        this.lua.watchNext();
         return 0;
       },
       takesLong: () => {
@@ -68,7 +65,7 @@ export class HostFunctions {
         return stop === undefined || stop === 'pause' ? 0 : this.#end(stop);
       },
       isHidden: () => {
-        api.lua_pushboolean(this.#lua.L, this.#isHidden ? 1 : 0);
+        api.lua_pushboolean(this.lua.L, this.#isHidden ? 1 : 0);
         return 1;
       },
       threadFor: () => this.#threadFor(),
@@ -76,52 +73,52 @@ export class HostFunctions {
       setresp: () => this.#setResp(),
       register: () => this.#register(),
       sha1hex: () => {
-        if (api.lua_gettop(this.#lua.L) !== 1) return this.#raise('ERR wrong number of arguments');
-        this.#lua.pushText(sha1(this.#lua.bytesAt(1) ?? Buffer.alloc(0)));
+        if (api.lua_gettop(this.lua.L) !== 1) return this.#raise('ERR wrong number of arguments');
+        this.lua.pushText(sha1(this.lua.bytesAt(1) ?? Buffer.alloc(0)));
         return 1;
       },
     };
     api.lua_createtable(L, 0, 16);
     const set = (name: string, push: () => void): void => {
-      this.#lua.pushText(name);
+      this.lua.pushText(name);
       push();
       api.lua_rawset(L, -3);
     };
     for (const [name, run] of Object.entries(calls)) {
-      set(name, () => api.lua_pushcclosure(L, this.#lua.functionPointer(run), 0));
+      set(name, () => api.lua_pushcclosure(L, this.lua.functionPointer(run), 0));
     }
-    set('version', () => this.#lua.pushText(REDIS_VERSION));
+    set('version', () => this.lua.pushText(REDIS_VERSION));
     set('versionNumber', () => api.lua_pushnumber(L, REDIS_VERSION_NUMBER));
     set('null', () => api.lua_pushlightuserdata(L, 0));
-    set('functions', () => this.#lua.pushText(functions));
+    set('functions', () => this.lua.pushText(functions));
     set('libraries', () => {
       api.lua_createtable(L, 0, 4);
-      for (const [name, text] of Object.entries(LUA_LIBRARIES)) set(name, () => this.#lua.pushBytes(Buffer.from(text)));
+      for (const [name, text] of Object.entries(LUA_LIBRARIES)) set(name, () => this.lua.pushBytes(Buffer.from(text)));
     });
   }
 
   /** `redis.call` and `redis.pcall`. */
   #call(raises: boolean): number {
-    const { L, lua: api } = this.#lua;
-    const count = this.#lua.top;
+    const { L, lua: api } = this.lua;
+    const count = this.lua.top;
     if (count === 0) return this.#fail(NO_ARGUMENT, raises);
     const args = this.#arguments(count);
     if (args === undefined) return this.#fail(WRONG_ARGUMENT, raises);
     const reply = this.run.host.call(args, this.run.resp);
     if (!(reply instanceof Uint8Array)) return this.#end(reply);
     const mayBeDue = ++this.#calls % WATCH_CALLS === 0 || count + reply.length > LONG_CALL;
-    if (mayBeDue && this.run.host.hasTimeLeft?.() !== true) this.#lua.watchNext();
-    if (reply[0] !== MINUS && this.#lua.discardsResult) return 0;
-    pushReply(this.#lua, reply);
+    if (mayBeDue && this.run.host.hasTimeLeft?.() !== true) this.lua.watchNext();
+    if (reply[0] !== MINUS && this.lua.discardsResult) return 0;
+    pushReply(this.lua, reply);
     return raises && reply[0] === MINUS ? api.lua_error(L) : 1;
   }
 
   /** Undefined: one of them can't be part of a command. */
   #arguments(count: number): Buffer[] | undefined {
-    const { L, lua: api } = this.#lua;
+    const { L, lua: api } = this.lua;
     const args = new Array<Buffer>(count);
     for (let at = 1; at <= count; at++) {
-      const text = this.#lua.stringArgument(at);
+      const text = this.lua.stringArgument(at);
       if (text === undefined && api.lua_type(L, at) !== TYPE.number) return undefined;
       args[at - 1] = text ?? bytesOfText(doubleText(api.lua_tonumber(L, at)));
     }
@@ -130,12 +127,12 @@ export class HostFunctions {
 
   /** Whether what runs is in none of the script's own coroutines. */
   get #isHidden(): boolean {
-    return this.#threads.includes(this.#lua.L);
+    return this.#threads.includes(this.lua.L);
   }
 
   /** A coroutine in which `pcall` can run the argument, so that it can pause. Nothing where it could not. */
   #threadFor(): number {
-    const { L, lua: api } = this.#lua;
+    const { L, lua: api } = this.lua;
     if (!this.#isHidden || api.lua_type(L, 1) !== TYPE.function || api.lua_iscfunction(L, 1) !== 0) return 0;
     const thread = api.lua_newthread(L);
     api.lua_pushvalue(L, 1);
@@ -146,16 +143,16 @@ export class HostFunctions {
 
   /** Such a coroutine has come back. If it has paused, the one around it does so next. */
   #hasPaused(): number {
-    const { L, lua: api } = this.#lua;
+    const { L, lua: api } = this.lua;
     const hasPaused = api.lua_status(api.lua_tothread(L, 1)) === STATUS.paused;
-    if (hasPaused) this.#lua.watchNext();
+    if (hasPaused) this.lua.watchNext();
     else this.#threads.length = this.#threads.indexOf(L) + 1;
     api.lua_pushboolean(L, hasPaused ? 1 : 0);
     return 1;
   }
 
   #checkCommand(): number {
-    const { L, lua: api } = this.#lua;
+    const { L, lua: api } = this.lua;
     const count = api.lua_gettop(L);
     if (count === 0) return this.#raise(NO_ARGUMENT);
     const args = this.#arguments(count);
@@ -167,20 +164,20 @@ export class HostFunctions {
   }
 
   #log(): number {
-    const { L, lua: api } = this.#lua;
+    const { L, lua: api } = this.lua;
     const count = api.lua_gettop(L);
     if (count < 2) return this.#raise('ERR redis.log() requires two arguments or more.');
     if (api.lua_type(L, 1) !== TYPE.number) return this.#raise('ERR First argument must be a number (log level).');
     const level = api.lua_tonumber(L, 1);
     if (level < 0 || level > 3) return this.#raise('ERR Invalid debug level.');
     const words: string[] = [];
-    for (let at = 2; at <= count; at++) words.push(this.#lua.bytesAt(at)?.toString() ?? '');
+    for (let at = 2; at <= count; at++) words.push(this.lua.bytesAt(at)?.toString() ?? '');
     this.run.host.log(level, words.join(' '));
     return 0;
   }
 
   #setResp(): number {
-    const { L, lua: api } = this.#lua;
+    const { L, lua: api } = this.lua;
     if (api.lua_gettop(L) !== 1) return this.#raise('ERR redis.setresp() requires one argument.');
     const resp = api.lua_tonumber(L, 1);
     if (resp !== 2 && resp !== 3) return this.#raise('ERR RESP version must be 2 or 3.');
@@ -190,11 +187,11 @@ export class HostFunctions {
 
   /** Takes a function of a library: its name, what to call, its description, its flags. */
   #register(): number {
-    const { L, lua: api } = this.#lua;
+    const { L, lua: api } = this.lua;
     const flags: string[] = [];
-    for (let at = 4; at <= api.lua_gettop(L); at++) flags.push(this.#lua.textAt(at) ?? '');
-    const name = this.#lua.textAt(1) ?? '';
-    const description = this.#lua.bytesAt(3);
+    for (let at = 4; at <= api.lua_gettop(L); at++) flags.push(this.lua.textAt(at) ?? '');
+    const name = this.lua.textAt(1) ?? '';
+    const description = this.lua.bytesAt(3);
     api.lua_pushvalue(L, 2);
     this.registered.push({ name, description, flags, ref: api.luaL_ref(L, LUA_REGISTRY) });
     return 0;
@@ -202,10 +199,10 @@ export class HostFunctions {
 
   /** Answers a call with an error: as a value, or by raising it. */
   #fail(text: string, raises: boolean): number {
-    const { L, lua: api } = this.#lua;
+    const { L, lua: api } = this.lua;
     api.lua_createtable(L, 0, 1);
-    this.#lua.pushText('err');
-    this.#lua.pushText(text);
+    this.lua.pushText('err');
+    this.lua.pushText(text);
     api.lua_rawset(L, -3);
     return raises ? api.lua_error(L) : 1;
   }
@@ -217,14 +214,14 @@ export class HostFunctions {
   /** Ends the script, whatever it catches. */
   #end(stop: Stop): number {
     this.run.stop = stop;
-    this.#lua.lua.lua_pushnil(this.#lua.L);
-    return this.#lua.lua.lua_error(this.#lua.L);
+    this.lua.lua.lua_pushnil(this.lua.L);
+    return this.lua.lua.lua_error(this.lua.L);
   }
 
   /** Ends the script if it has to end now. Returns whether it has to pause. */
   watch(): boolean {
     const { run } = this;
-    const stop = run.stop ?? run.host.mustStop(this.#lua.canYield && this.#isHidden ? 'can pause' : 'cannot pause');
+    const stop = run.stop ?? run.host.mustStop(this.lua.canYield && this.#isHidden ? 'can pause' : 'cannot pause');
     if (stop !== undefined && stop !== 'pause') this.#end(stop);
     return stop === 'pause';
   }

@@ -47,14 +47,11 @@ interface Running {
 /** The long scripts of this process. */
 export class LongScripts {
   readonly #running = new Set<Running>();
-  readonly #threadsMax: number;
   #threads = 0;
   /** What begins those that wait for a thread. */
   readonly #waiting = new Set<() => void>();
 
-  constructor(threadsMax = THREADS_MAX) {
-    this.#threadsMax = threadsMax;
-  }
+  constructor(private readonly threadsMax = THREADS_MAX) {}
 
   /** Those that run now, the oldest first. */
   get running(): readonly Running[] {
@@ -97,7 +94,7 @@ export class LongScripts {
         else if (!isOver) answer(answerTo(question, host));
       });
     };
-    if (this.#threads < this.#threadsMax) begin();
+    if (this.#threads < this.threadsMax) begin();
     else this.#waiting.add(begin);
   }
 

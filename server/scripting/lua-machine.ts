@@ -56,14 +56,12 @@ interface LuaExports {
   lua_xmove(from: State, to: State, count: number): void;
   lua_iscfunction(L: State, index: number): number;
   lua_error(L: State): number;
-  lua_gc(L: State, what: number, data: number): number;
   lua_sethook(L: State, hook: number, mask: number, count: number): void;
   lua_gettop(L: State): number;
   lua_settop(L: State, index: number): void;
   lua_checkstack(L: State, slots: number): number;
   lua_pushvalue(L: State, index: number): void;
   lua_insert(L: State, index: number): void;
-  lua_remove(L: State, index: number): void;
   lua_replace(L: State, index: number): void;
   lua_type(L: State, index: number): number;
   lua_toboolean(L: State, index: number): number;

@@ -20,21 +20,19 @@ export class Pace {
   calls = 0;
   /** Processor time of the slices that have ended. */
   usedUs = 0;
-  readonly #clock: Clock;
-  readonly #mayPause: () => boolean;
   #beganUs: number;
-  #sliceUs: number;
   /** Processor time of this process when the slice began. To ask for it takes as long as a command, so the first slice does that half-way. */
   #before: NodeJS.CpuUsage | undefined;
   #callsBefore = 0;
   /** Processor time of the slices that were slow. */
   #slowUs = 0;
 
-  constructor(clock: Clock, sliceUs: number, mayPause: () => boolean) {
-    this.#clock = clock;
-    this.#mayPause = mayPause;
+  constructor(
+    private readonly clock: Clock,
+    private sliceUs: number,
+    private readonly mayPause: () => boolean,
+  ) {
     this.#beganUs = clock.monotonicUs();
-    this.#sliceUs = sliceUs;
   }
 
   get isLong(): boolean {
@@ -47,26 +45,26 @@ export class Pace {
   }
 
   get hasTimeLeft(): boolean {
-    return this.#clock.monotonicUs() - this.#beganUs < this.#sliceUs / 2;
+    return this.clock.monotonicUs() - this.#beganUs < this.sliceUs / 2;
   }
 
   /** What the script has to do now. `long`: it has to go to another thread. */
   next(look: Look): 'pause' | 'long' | undefined {
     if (look === 'before long work') return 'long';
-    const tookUs = this.#clock.monotonicUs() - this.#beganUs;
-    if (tookUs < this.#sliceUs / 2) return undefined;
+    const tookUs = this.clock.monotonicUs() - this.#beganUs;
+    if (tookUs < this.sliceUs / 2) return undefined;
     this.#before ??= process.cpuUsage();
-    if (tookUs < this.#sliceUs) return undefined;
-    if (look === 'can pause' && this.#mayPause()) {
+    if (tookUs < this.sliceUs) return undefined;
+    if (look === 'can pause' && this.mayPause()) {
       // A short script that has only waited for the processor does not pause: others would need another interpreter meanwhile.
-      return this.usedUs > 0 || this.#sliceUsedUs >= this.#sliceUs / 2 ? 'pause' : undefined;
+      return this.usedUs > 0 || this.#sliceUsedUs >= this.sliceUs / 2 ? 'pause' : undefined;
     }
     return tookUs < SHORT_US_MAX || this.#sliceUsedUs < this.#shortUsMax ? undefined : 'long';
   }
 
   beginSlice(sliceUs: number): void {
-    this.#beganUs = this.#clock.monotonicUs();
-    this.#sliceUs = sliceUs;
+    this.#beganUs = this.clock.monotonicUs();
+    this.sliceUs = sliceUs;
     this.#before = process.cpuUsage();
     this.#callsBefore = this.calls;
   }
@@ -84,6 +82,6 @@ export class Pace {
   /** On a busy machine most of the time may have gone to other processes. The processor time has that of other threads too. */
   get #sliceUsedUs(): number {
     const { user, system } = process.cpuUsage(this.#before);
-    return Math.min(user + system, this.#clock.monotonicUs() - this.#beganUs);
+    return Math.min(user + system, this.clock.monotonicUs() - this.#beganUs);
   }
 }

@@ -70,48 +70,43 @@ class ScriptSlot extends ReplySlot {
 const SLOTS = new WeakMap<Server, ScriptSlot>();
 
 export class ScriptCalls implements ScriptHost {
-  readonly #server: Server;
-  readonly #connection: ClientConnection;
-  readonly #keys: Keys;
-  readonly #rights: ScriptRights;
-  readonly #pace: Pace;
-
   /** The database that the script has selected. */
   #selected: number;
   #hasWritten = false;
 
-  constructor(server: Server, connection: ClientConnection, keys: Keys, rights: ScriptRights, pace: Pace) {
-    this.#server = server;
-    this.#connection = connection;
-    this.#keys = keys;
-    this.#rights = rights;
-    this.#pace = pace;
+  constructor(
+    private readonly server: Server,
+    private readonly connection: ClientConnection,
+    private readonly keys: Keys,
+    private readonly rights: ScriptRights,
+    private readonly pace: Pace,
+  ) {
     this.#selected = connection.selected;
   }
 
   call(args: Buffer[], resp: 2 | 3): Buffer | Stop {
-    this.#pace.calls++;
-    const command = this.#find(args);
+    this.pace.calls++;
+    const command = this.server.commands.resolve(args);
     if (command === undefined) return this.#reject(command, 'ERR Unknown Redis command called from script');
     const traits = TRAITS.get(command) ?? this.#traits(command, args);
     const refusal = this.#refusal(command, traits, args);
     if (refusal !== undefined) return this.#reject(command, refusal);
     this.#hasWritten ||= traits.writes;
-    const connection = this.#connection;
-    const slot = SLOTS.get(this.#server) ?? this.#newSlot();
+    const connection = this.connection;
+    const slot = SLOTS.get(this.server) ?? this.#newSlot();
     const { out } = slot;
     slot.resp = out.resp = resp;
     out.isOverfull = false;
     slot.isComplete = false;
     const { session, selected, outbox } = connection;
     // Keys that the script does not name are read after this.
-    if (connection.tracker !== undefined) this.#server.tracking.reads(connection, connection.tracker, args);
-    connection.session = this.#keys;
-    connection.outbox = this.#rights.outbox;
-    if (args[1] !== undefined) this.#rights.uses?.(args[1]);
+    if (connection.tracker !== undefined) this.server.tracking.reads(connection, connection.tracker, args);
+    connection.session = this.keys;
+    connection.outbox = this.rights.outbox;
+    if (args[1] !== undefined) this.rights.uses?.(args[1]);
     connection.selected = this.#selected;
-    if (this.#server.events.areOn) connection.session = this.#server.events.watched(connection, command);
-    traits.run({ server: this.#server, connection, args, slot });
+    if (this.server.events.areOn) connection.session = this.server.events.watched(connection, command);
+    traits.run({ server: this.server, connection, args, slot });
     const { sent } = slot;
     slot.sent = undefined;
     this.#selected = connection.selected;
@@ -119,54 +114,54 @@ export class ScriptCalls implements ScriptHost {
     connection.session = session;
     connection.selected = selected;
     connection.outbox = outbox;
-    if (this.#keys.isStuck) {
+    if (this.keys.isStuck) {
       out.clear();
       return 'again';
     }
     if (!slot.isComplete) {
       // What it still writes is for nobody.
       this.#newSlot();
-      this.#server.log.error({ command: command.fullName }, 'a command did not answer a script at once');
+      this.server.log.error({ command: command.fullName }, 'a command did not answer a script at once');
       return this.#reject(command, NOT_ALLOWED);
     }
     const reply = sent ?? out.takeAll();
-    this.#rights.record.ran(command, args, db, reply);
+    this.rights.record.ran(command, args, db, reply);
     const isWrongCount = reply[0] === ERROR && reply.toString('latin1', 0, WRONG_ARITY.length) === WRONG_ARITY;
     return isWrongCount ? Buffer.from(`-${WRONG_COUNT}\r\n`) : reply;
   }
 
   mayRun(args: readonly Buffer[]): boolean | undefined {
-    const command = this.#find(args);
+    const command = this.server.commands.resolve(args);
     if (command === undefined) return undefined;
-    return denialOf(this.#connection.login.user, command, args) === undefined;
+    return denialOf(this.connection.login.user, command, args) === undefined;
   }
 
   log(level: number, text: string): void {
-    this.#server.log[LEVELS[level] ?? 'info']({ script: true }, text);
+    this.server.log[LEVELS[level] ?? 'info']({ script: true }, text);
   }
 
   mustStop(look: Look): Stop | 'pause' | undefined {
-    return this.#pace.next(look);
+    return this.pace.next(look);
   }
 
   hasTimeLeft(): boolean {
-    return this.#pace.hasTimeLeft;
+    return this.pace.hasTimeLeft;
   }
 
   #newSlot(): ScriptSlot {
-    const slot = new ScriptSlot(this.#connection.replies.newBuffer());
-    SLOTS.set(this.#server, slot);
+    const slot = new ScriptSlot(this.connection.replies.newBuffer());
+    SLOTS.set(this.server, slot);
     return slot;
   }
 
   #reject(command: Command | undefined, error: string): Buffer {
-    this.#rights.record.rejected(command, error);
+    this.rights.record.rejected(command, error);
     return Buffer.from(`-${error}\r\n`, 'latin1');
   }
 
   #traits(command: Command, args: readonly Buffer[]): Traits {
     const { flags, name } = command.row;
-    const container = this.#server.commands.find(args[0]);
+    const container = this.server.commands.find(args[0]);
     const traits = {
       run: command.row.run as Handler,
       isAllowed: [command, container].some((each) => each && answersAtOnce(each.row)),
@@ -178,26 +173,21 @@ export class ScriptCalls implements ScriptHost {
     return traits;
   }
 
-  #find(args: readonly Buffer[]): Command | undefined {
-    const command = args[0] && this.#server.commands.find(args[0]);
-    return command?.subcommands === undefined || args.length < 2 ? command : command.subcommands.find(args[1]);
-  }
-
   #refusal(command: Command, traits: Traits, args: readonly Buffer[]): string | undefined {
     if (!command.takes(args.length)) return WRONG_COUNT;
     const { isAllowed, writes, publishes, needsMemory } = traits;
     if (!isAllowed) return NOT_ALLOWED;
-    if (this.#rights.isReadonly && (writes || publishes))
+    if (this.rights.isReadonly && (writes || publishes))
       return 'ERR Write commands are not allowed from read-only scripts.';
-    if (writes && this.#connection.follows !== this.#server.following.id) return READ_ONLY;
+    if (writes && this.connection.follows !== this.server.following.id) return READ_ONLY;
     // As in Redis, a script that has written something goes on.
-    const mayLackMemory = needsMemory && !this.#hasWritten && !this.#rights.writesAnyway;
-    if (mayLackMemory && this.#server.node.evictor.isOutOfMemory) {
+    const mayLackMemory = needsMemory && !this.#hasWritten && !this.rights.writesAnyway;
+    if (mayLackMemory && this.server.node.evictor.isOutOfMemory) {
       return "OOM command not allowed when used memory > 'maxmemory'.";
     }
-    const denial = this.#connection.login.isUnrestricted
+    const denial = this.connection.login.isUnrestricted
       ? undefined
-      : this.#server.access.denial(this.#connection, command, args, 'lua');
+      : this.server.access.denial(this.connection, command, args, 'lua');
     if (denial === undefined) return undefined;
     return REFUSALS[denial.kind];
   }

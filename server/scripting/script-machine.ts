@@ -22,7 +22,6 @@ export type RunEnd = 'done' | 'again' | 'long' | 'paused';
 
 /** One interpreter, and the scripts that it has compiled. */
 export class ScriptMachine {
-  readonly #lua: LuaMachine;
   readonly #host: HostFunctions;
   /** References to functions of the prelude, and to compiled scripts. */
   readonly #setArguments: number;
@@ -33,8 +32,7 @@ export class ScriptMachine {
   #thread: State = 0;
   #threadRef = 0;
 
-  constructor(lua: LuaMachine) {
-    this.#lua = lua;
+  constructor(private readonly lua: LuaMachine) {
     this.#host = new HostFunctions(lua);
     const { L, lua: api } = lua;
     for (const open of [api.luaopen_base, api.luaopen_table, api.luaopen_string, api.luaopen_math, api.luaopen_debug]) {
@@ -53,7 +51,7 @@ export class ScriptMachine {
   }
 
   get memoryBytes(): number {
-    return this.#lua.bytes.length;
+    return this.lua.bytes.length;
   }
 
   /** Their libraries run anew when they are called next. */
@@ -68,18 +66,18 @@ export class ScriptMachine {
       const loaded = this.load(script, () => undefined);
       return typeof loaded === 'string' ? loaded : undefined;
     }
-    const { L, lua: api } = this.#lua;
-    const isFine = this.#lua.load(script.text, '@user_script');
+    const { L, lua: api } = this.lua;
+    const isFine = this.lua.load(script.text, '@user_script');
     if (isFine) this.#keep([[script.sha, api.luaL_ref(L, LUA_REGISTRY)]]);
     return isFine ? undefined : `Error compiling script (new function): ${this.#popText()}`;
   }
 
   /** Runs the code of a library. Returns the functions that it has registered, or what is wrong with it. */
   load({ sha, text }: Script, log: ScriptHost['log']): readonly LibraryFunction[] | string {
-    const { L, lua: api } = this.#lua;
+    const { L, lua: api } = this.lua;
     const host = this.#host;
     this.#pushRef(this.#loadLibrary);
-    if (!this.#lua.load(text, '@user_function')) {
+    if (!this.lua.load(text, '@user_function')) {
       const fault = this.#popText();
       api.lua_settop(L, 0);
       return `Error compiling function: ${fault}`;
@@ -102,7 +100,7 @@ export class ScriptMachine {
 
   /** A function gets the keys and arguments as tables; other scripts have them as `KEYS` and `ARGV`. */
   run(script: Script, keys: readonly Buffer[], args: readonly Buffer[], run: Run, out: ReplyBuffer): RunEnd {
-    const { L, lua: api } = this.#lua;
+    const { L, lua: api } = this.lua;
     const name = nameOf(script);
     api.lua_settop(L, 0);
     const fault = this.compile(script);
@@ -135,7 +133,7 @@ export class ScriptMachine {
   }
 
   #resume(argumentCount: number, script: Script, out: ReplyBuffer): RunEnd {
-    const { L, lua: api } = this.#lua;
+    const { L, lua: api } = this.lua;
     const thread = this.#thread;
     const { run } = this.#host;
     const status = api.lua_resume(thread, argumentCount);
@@ -149,14 +147,14 @@ export class ScriptMachine {
     this.#host.begin(noRun());
     if (stop === 'again' || stop === 'long') return stop;
     if (stop !== undefined) out.error(stop.error, 'latin1');
-    else if (status === STATUS.regular) writeValue(this.#lua, out, resp);
+    else if (status === STATUS.regular) writeValue(this.lua, out, resp);
     else
       out.error(`${this.#errorText()} script: ${script.functionName ?? script.sha}${this.#placeOfError()}`, 'latin1');
     return 'done';
   }
 
   #newThread(): State {
-    const { L, lua: api } = this.#lua;
+    const { L, lua: api } = this.lua;
     if (this.#threadRef !== 0) api.luaL_unref(L, LUA_REGISTRY, this.#threadRef);
     this.#thread = api.lua_newthread(L);
     this.#threadRef = api.luaL_ref(L, LUA_REGISTRY);
@@ -165,7 +163,7 @@ export class ScriptMachine {
 
   /** Adds to the error at the top where the script was. If the error takes no fields, that is the error. */
   #placeError(): void {
-    const { L, lua: api } = this.#lua;
+    const { L, lua: api } = this.lua;
     const isPlaced = (): boolean => {
       this.#pushRef(this.#onError);
       api.lua_insert(L, -2);
@@ -186,44 +184,44 @@ export class ScriptMachine {
 
   #forget(name: string): void {
     const ref = this.#compiled.get(name);
-    if (ref !== undefined) this.#lua.lua.luaL_unref(this.#lua.L, LUA_REGISTRY, ref);
+    if (ref !== undefined) this.lua.lua.luaL_unref(this.lua.L, LUA_REGISTRY, ref);
     this.#compiled.delete(name);
   }
 
   #errorText(): string {
-    if (this.#lua.lua.lua_type(this.#lua.L, -1) !== TYPE.table) return `ERR ${this.#lua.textAt(-1) ?? 'unknown error'}`;
+    if (this.lua.lua.lua_type(this.lua.L, -1) !== TYPE.table) return `ERR ${this.lua.textAt(-1) ?? 'unknown error'}`;
     return this.#field('err') ?? 'ERR unknown error';
   }
 
   #placeOfError(): string {
-    if (this.#lua.lua.lua_type(this.#lua.L, -1) !== TYPE.table) return '';
+    if (this.lua.lua.lua_type(this.lua.L, -1) !== TYPE.table) return '';
     const [source, line] = [this.#field('source'), this.#field('line')];
     return source === undefined || line === undefined ? '' : `, on ${source}:${line}.`;
   }
 
   /** A field of the table at the top. */
   #field(name: string): string | undefined {
-    this.#lua.pushText(name);
-    this.#lua.lua.lua_rawget(this.#lua.L, -2);
+    this.lua.pushText(name);
+    this.lua.lua.lua_rawget(this.lua.L, -2);
     return this.#popText();
   }
 
   #popText(): string | undefined {
-    const text = this.#lua.textAt(-1);
-    this.#lua.lua.lua_settop(this.#lua.L, -2);
+    const text = this.lua.textAt(-1);
+    this.lua.lua.lua_settop(this.lua.L, -2);
     return text;
   }
 
   #pushRef(ref: number): void {
-    this.#lua.lua.lua_rawgeti(this.#lua.L, LUA_REGISTRY, ref);
+    this.lua.lua.lua_rawgeti(this.lua.L, LUA_REGISTRY, ref);
   }
 
   #pushArguments(...lists: readonly (readonly Buffer[])[]): void {
-    const { L, lua: api } = this.#lua;
+    const { L, lua: api } = this.lua;
     for (const values of lists) {
       api.lua_createtable(L, values.length, 0);
       for (let at = 0; at < values.length; at++) {
-        this.#lua.pushBytes(values[at]);
+        this.lua.pushBytes(values[at]);
         api.lua_rawseti(L, -2, at + 1);
       }
     }

@@ -8,7 +8,6 @@ const ERROR = '-'.charCodeAt(0);
 const CR = '\r'.charCodeAt(0);
 
 export class ScriptRecord {
-  readonly #server: Server;
   #ran: Command[] = [];
   #failed: Command[] = [];
   #rejected: Command[] = [];
@@ -16,9 +15,7 @@ export class ScriptRecord {
   /** For monitors. */
   #shown: (() => void)[] = [];
 
-  constructor(server: Server) {
-    this.#server = server;
-  }
+  constructor(private readonly server: Server) {}
 
   /** The script begins, for the first time or anew. */
   begin(): void {
@@ -44,13 +41,13 @@ export class ScriptRecord {
       this.#failed.push(command);
       this.#errors.push(error);
     }
-    const { monitors } = this.#server;
+    const { monitors } = this.server;
     if (monitors.isOn) this.#shown.push(() => monitors.feed({ selected: db, address: LUA }, command, args));
   }
 
   /** The script has ended. `by`: the command that ran it. */
   ended(by: Command | undefined, reply: ReplyBuffer): void {
-    const { statistics } = this.#server;
+    const { statistics } = this.server;
     statistics.commandsProcessed += this.#ran.length;
     for (const command of this.#ran) command.calls++;
     for (const command of this.#failed) command.failedCalls++;

@@ -58,7 +58,6 @@ interface Sliced {
 
 export class ScriptRunner {
   readonly long = new LongScripts();
-  readonly #engine: ScriptEngine;
   /** The one whose turn is next comes first. */
   readonly #sliced = new Set<Sliced>();
   /** Scripts that were long when they ran last. They do not even begin where others would wait for them. */
@@ -67,9 +66,7 @@ export class ScriptRunner {
   #pausedUs: number | undefined;
   readonly #hasRoom = (): boolean => this.#sliced.size < PAUSED_MAX;
 
-  constructor(engine: ScriptEngine) {
-    this.#engine = engine;
-  }
+  constructor(private readonly engine: ScriptEngine) {}
 
   run(job: ScriptJob): void {
     const { script, within } = job;
@@ -81,7 +78,7 @@ export class ScriptRunner {
     const undo = within.savepoint();
     const pace = new Pace(job.clock, wasLong ? SLICE_US_MIN : FIRST_SLICE_US, this.#hasRoom);
     job.begin();
-    const end = this.#engine.run(script, job.keys, job.args, job.host(pace), job.reply);
+    const end = this.engine.run(script, job.keys, job.args, job.host(pace), job.reply);
     if (end === 'long') this.#inThread(job, pace, undo, job.limitMs);
     else if (typeof end === 'object') this.#paused({ job, paused: end, pace, undo });
     else this.#ended(job, pace, end);

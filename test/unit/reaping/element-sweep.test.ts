@@ -29,7 +29,7 @@ async function withRemains(aheadUs: number): Promise<{ scripted: ScriptedNode; o
     const object = encodeObject({ clock: new Map([[ACTOR, dot.counter]]), siblings: [sibling] });
     node.replica.merge(address, object, BUFFER, { stored: () => undefined });
   }
-  return { scripted, owner, sweep: new ElementSweep(node, core.large, core.sweepLocks, GOVERNOR) };
+  return { scripted, owner, sweep: new ElementSweep(node, core.large, core.routing, GOVERNOR) };
 }
 
 test('the rows of a replaced collection are deleted though counters are a year ahead of the time of day', async (t) => {
