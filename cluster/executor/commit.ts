@@ -29,8 +29,6 @@ import { durabilityAlone, storeAlone } from '../quorum/put-alone.js';
 import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
 import { writeAll } from '../quorum/write-all.js';
 import { LOT_ROWS_MIN } from '../replica/limits.js';
-import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
 import { clockIn } from '../version/codec.js';
 import { collectionClock, elementCount } from '../version/collection.js';
 import { clockCounter, newestKind, siblingCount, siblingsOffset, storedValue } from '../version/encoded.js';
@@ -52,9 +50,8 @@ export class Commit {
   /** Whether every job has one key, so that no rows need to be written together. */
   readonly #isSeparable: boolean;
   readonly #jobCount: number;
-  /** The final rows, and for each its slot. */
-  readonly #rows: FinalRow[] = [];
-  readonly #slots: Slot[] = [];
+  /** The final rows, each with the leader of its key. */
+  readonly #rows: (FinalRow & Pick<Slot, 'leader'>)[] = [];
   /** The element rows that many-row collections assume written. */
   readonly #dirty = new Map<Slot, readonly DirtyRow[]>();
   /** Whether more rows have changed than can be followed one by one, so that the collections must be loaded again. */
@@ -123,7 +120,7 @@ export class Commit {
     if (strict !== undefined) return this.done(await strict.commit(leaders, this.#rows));
     const parts = leaders.map((leader) => ({
       leader,
-      rows: this.#rows.filter((_, at) => this.#slots[at].leader.id === leader.id),
+      rows: this.#rows.filter((row) => row.leader.id === leader.id),
     }));
     this.done(await remote.commit(parts));
   }
@@ -237,7 +234,7 @@ export class Commit {
       if (value.length > SMALL_BYTES_MAX || elementCount(value) > oneRowElementsMax) return 'slow';
     }
     slot.object = object;
-    this.#add(slot, slot.address, object);
+    this.#rows.push({ address: slot.address, object, leader: slot.leader });
     return undefined;
   }
 
@@ -254,10 +251,10 @@ export class Commit {
       const stored = source.peek(address);
       const object = stored === undefined ? undefined : slot.successor(stored, undefined, [written], counter ?? fresh);
       if (object === undefined || 'code' in object) {
-        this.#rows.length = this.#slots.length = before;
+        this.#rows.length = before;
         return object ?? 'slow';
       }
-      this.#add(slot, address, object);
+      this.#rows.push({ address, object, leader: slot.leader });
     }
     return undefined;
   }
@@ -310,8 +307,7 @@ export class Commit {
     }
     if (slot.object === slot.key.object || slot.object === null) return undefined;
     // Replicas take the rows as a bulk write only if the header comes before them.
-    this.#rows.unshift({ address: slot.address, object: slot.object });
-    this.#slots.unshift(slot);
+    this.#rows.unshift({ address: slot.address, object: slot.object, leader: slot.leader });
     return undefined;
   }
 
@@ -352,14 +348,9 @@ export class Commit {
     if (failure !== undefined || slot.object === null) return failure;
     if (grown.rowNames !== undefined && source.isLocal) large.noteGrown(address, grown.rowNames);
     if (slot.remoteLeader === undefined) large.agreement.note(address);
-    for (const deletion of grown.deletions) this.#add(slot, deletion.address, deletion.object);
-    this.#add(slot, address, slot.object);
+    for (const deletion of grown.deletions) this.#rows.push({ ...deletion, leader: slot.leader });
+    this.#rows.push({ address, object: slot.object, leader: slot.leader });
     return undefined;
-  }
-
-  #add(slot: Slot, address: Address, object: ObjectBytes): void {
-    this.#rows.push({ address, object });
-    this.#slots.push(slot);
   }
 
   /** Why the batch must not start to write. `checksReach`: a part that cannot be written would leave the batch half done. */

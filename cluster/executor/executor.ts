@@ -188,12 +188,9 @@ export class Executor {
     let isOver = false;
     const next = (): void => {
       if (!isOver) this.#runNext(name, queue);
-    };
-    const once = (): void => {
-      next();
       isOver = true;
     };
-    void new BatchRunner(this.around, once).run(queue.running).then(next);
+    void new BatchRunner(this.around, next).run(queue.running).then(next);
   }
 
   /** The key has been locked for long. Forwarded jobs must not wait until their origins time out. */

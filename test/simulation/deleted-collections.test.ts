@@ -91,9 +91,11 @@ longTest('the sweep holds a key only for a moment where an earlier one has left 
     };
     return { next: counted, close };
   };
+  // Its rows lie on both sides of the tombstones.
+  await story.run(second, 'del', key);
   await story.pass(2 * LONG_MS);
   t.is(rowsMax, PAGE_ROWS_MAX);
-  t.is(await story.run(second, 'scard', key), ':601');
+  t.deepEqual(lead.node?.replica.elements.owners(), []);
 });
 
 test.serial('an open collection counts as memory that its lead holds, until it is deleted', async (t) => {
