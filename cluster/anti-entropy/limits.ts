@@ -31,5 +31,5 @@ export const REPAIR_BYTES = 4 * 1024 * 1024;
 
 assert(ANSWER_WAIT_MS < SETTLE_MS && SETTLE_MS < RECENT_MS);
 
-/** How often a node that was away tries to get what it has missed, where not enough others are there or agree. */
+/** The retry interval of a node's catch-up, while too few peers are reachable or in agreement. */
 export const CATCH_UP_AGAIN_MS = 200;

@@ -90,7 +90,7 @@ export const AHEAD_MS_MAX = WORK_MS_MAX + 2 * WRITE_MS_MAX;
 /** One-row collections stay decoded in this share of the replica's memory budget. A full cache is trimmed to a part of that. */
 export const ONE_ROW_CACHE_SHARE = 1 / 8;
 export const CACHE_TRIMMED_SHARE = 0.9;
-/** Shorter values are decoded faster than they are cached. */
+/** Single-key jobs do not cache shorter values, because decoding them is cheaper. */
 export const CACHED_ROW_BYTES_MIN = 256;
 export const CACHED_ROW_OVERHEAD_BYTES = 8 * 1024;
 export const CACHED_ROW_COMMITS_MAX = 64;

@@ -72,7 +72,7 @@ export class OneRow extends LiveValue {
 }
 
 interface CachedRow {
-  /** Undefined while a batch uses it, and if that has not returned it. */
+  /** Undefined from a checkout until the next check-in, which may never come. */
   live: OneRow | undefined;
   /** The key's object, of which `live` is the decoded form. */
   object: ObjectBytes;

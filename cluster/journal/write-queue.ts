@@ -376,7 +376,7 @@ export class WriteQueue {
     }
   }
 
-  /** Moves some journaled records to their own rows, in parallel with the batches: no client should wait for RocksDB. */
+  /** Moves some journaled records to their own rows, in a separate store call, so that journal writes do not wait for it. */
   #checkpoint(): void {
     if (this.#settleTimer !== undefined || this.#retryTimer !== undefined || !this.#journal.isSettling()) return;
     const writes: StoreWrite[] = [];

@@ -1,8 +1,8 @@
 /**
  * HOT PATH. Node's event loop. A turn runs in three stages: read all sockets that are ready, work on what arrived,
  * send the results. Each stage repeats the same code on similar data, so both stay in the caches. Handling each
- * socket's bytes right after reading costs a tenth more CPU time for each request. Frames to other nodes are sent
- * last: what the end of a turn brings would otherwise wait for the end of the next one.
+ * socket's bytes right after reading costs a tenth more CPU time for each request. Journal writes, replies and frames
+ * to peers come last, in up to three rounds, so that a write is acknowledged in the tick in which it arrived.
  */
 import type { Timer, Timers } from './timers.js';
 

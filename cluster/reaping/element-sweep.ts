@@ -318,7 +318,7 @@ export class ElementSweep extends BackgroundLoop {
   }
 }
 
-/** Whether the row says what has become of a large collection. No row, or a small collection, may be all that these replicas have heard. */
+/** Whether the row proves the state of a large collection. Replicas with no row, or with a one-row collection, may have missed its header. */
 function isProof(head: ObjectBytes | null): boolean {
   return head !== null && newestKind(head) !== COLLECTION;
 }

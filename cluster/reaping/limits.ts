@@ -87,9 +87,9 @@ export const SWEEP_PERIOD_MS = 10_000;
 /** How soon it looks for those of one that was just deleted, and from which share of a cache's `maxmemory` on it looks at full speed. */
 export const REMAINS_LOOK_MS = 100;
 export const SHORT_SHARE = 0.8;
-/** While writers wait for room it looks at all collections this often: one may have expired, or been replaced. */
+/** The sweep interval while writers wait for free space: a collection may have expired or been replaced. */
 export const SWEEP_FULL_PERIOD_MS = 500;
 /** The pause after rows that it has deleted. */
 export const SWEEP_PAUSE_MS = 1;
-/** What it does when the node stops may take so long. */
+/** How long a stopping node waits for the sweep. */
 export const STOP_MS_MAX = 1_000;

@@ -75,7 +75,7 @@ export class ClientChanges {
     else if (isFree || !this.#enqueues(batch)) this.#send(batch);
   }
 
-  /** The waiting increments or commands have their turn. */
+  /** Runs the queued increments or commands. */
   #run(queued: IncrementSum | CommandBatch): void {
     const held = heldKey(queued.address);
     if (this.order.lastInLine.get(held) === queued) this.order.lastInLine.delete(held);

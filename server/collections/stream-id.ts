@@ -68,7 +68,7 @@ function idBefore(id: string): string | undefined {
 
 /** The id of a new entry at this time, behind `last`. `place`: that of the adding node among those of the key. */
 export function idAt(nowMs: number, last: string, place: number): string | undefined {
-  // Rounding cannot make a time equal to the present one.
+  // Only times above 2^53 are rounded, and those are far in the future.
   const sinceMs = nowMs - (quarter(last, 0) * 2 ** 32 + quarter(last, 4));
   const next = sinceMs > 0 ? 0 : quarter(last, 12) + 1;
   if (sinceMs > 0 || (sinceMs === 0 && quarter(last, 8) === place && next < 2 ** 32)) {

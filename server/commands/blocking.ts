@@ -32,7 +32,7 @@ interface Waited {
   /** Made anew for each attempt, as databases can be swapped meanwhile. `only`: those of its keys that may have something, as
    * binary strings; undefined: any. */
   readonly attempt: (only?: ReadonlySet<string>) => Attempt;
-  /** In a transaction or a script nobody waits. This is the reply if there is nothing. */
+  /** The reply if there is no data in a transaction or a script, where commands do not block. */
   readonly emptyReply: Reply;
 }
 

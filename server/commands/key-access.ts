@@ -25,7 +25,7 @@ import { type Steps, waitFor } from './program.js';
 
 export const DELETE: Change = { kind: 'delete', context: undefined };
 
-/** A step of a transaction may not hold up its node for so long that others take it for dead. */
+/** A transaction must not block its node until peers consider it down. */
 const STEP_BYTES_MAX = 16 * 1024 * 1024;
 const TOO_LONG: Failure = {
   code: 'Refused',
