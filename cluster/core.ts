@@ -35,6 +35,8 @@ export interface CoreOptions extends CollectionOptions, Pick<BatchDependencies, 
   readonly databases: Pick<Databases, 'stored'>;
   readonly forwarding: Forwarding;
   /** Whether every node reads disk format 9. */
+  readonly mayWriteFormat9: () => boolean;
+  /** Whether every node speaks protocol 13. */
   readonly isUpgraded: () => boolean;
 }
 
@@ -59,7 +61,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
       grants: () => this.#grants,
       openSession: () => this.openSession(),
     });
-    const locking = { quorum, table, large, strict, reader: new KeyReader(quorum, large, options.isUpgraded) };
+    const locking = { quorum, table, large, strict, reader: new KeyReader(quorum, large, options.mayWriteFormat9) };
     const grants = new Grants(locking, peers, self);
     const remote = new LockClient(quorum, grants, self);
     const oneRows = new OneRowCache(() => quorum.replica.memoryBytesMax * ONE_ROW_CACHE_SHARE);

@@ -89,6 +89,7 @@ import { Peer } from './wire/peer.js';
 import { PeerService } from './wire/peer-service.js';
 import { QUERY_KIND, Queries } from './wire/queries.js';
 import { StampRounds } from './wire/stamp-rounds.js';
+import { VERSION_FORMAT_9 } from './wire/versions.js';
 
 const OBJECTS_A_FRAME = 4;
 
@@ -346,6 +347,7 @@ export class ClusterNode {
       valueBytesMax: options.valueBytesMax,
       isCache: isEvicting,
       isUpgraded: () => upgrade.isOver,
+      mayWriteFormat9: () => upgrade.versionMin >= VERSION_FORMAT_9,
     };
     const core = new Core(quorum, coreOptions, makeStrict);
     this.#core = core;

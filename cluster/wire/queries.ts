@@ -37,6 +37,9 @@ export const QUERY_KIND = {
   rows: 34,
   strict: 35,
   strictRules: 36,
+  batch: 37,
+  outcome: 38,
+  programs: 39,
 } as const;
 
 /**

@@ -173,7 +173,8 @@ export class ScriptedNode {
       loadedElementsMax: Number.POSITIVE_INFINITY,
       valueBytesMax: VALUE_BYTES_MAX,
       isCache: () => false,
-      isUpgraded: () => true,
+      isUpgraded: () => false,
+      mayWriteFormat9: () => true,
       ...options.core,
     };
     const core = new Core(quorum, coreOptions, () => NO_STRICT_KEYS);
