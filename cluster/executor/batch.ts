@@ -129,7 +129,7 @@ export class Batch {
     // Unrelated jobs share the batch of a tick, and none should wait for another's stronger durability.
     this.#keyspace ??= keyspace;
     if (this.isOfTick && keyspace.durability !== this.#keyspace.durability) return undefined;
-    return quorum.leads.leads(placement) ? placement.targets[0] : undefined;
+    return quorum.leads.leads(placement, address) ? placement.targets[0] : undefined;
   }
 
   /**

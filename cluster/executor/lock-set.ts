@@ -163,7 +163,7 @@ export class LockSet implements LockHolder {
   #leadsNow(address: Address): boolean {
     const { quorum } = this.around;
     quorum.leads.look();
-    return quorum.leads.leads(placementOf(quorum, address));
+    return quorum.leads.leads(placementOf(quorum, address), address);
   }
 
   #leads(address: Address): Promise<boolean> {

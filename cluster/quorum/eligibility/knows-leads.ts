@@ -19,8 +19,8 @@ export interface KnowsLeads {
   leadOf(placement: Placement): Target | undefined;
   /** HOT PATH. Whether that node is known to be ineligible. */
   isOut(id: NodeId): boolean;
-  /** HOT PATH. Whether this node leads these keys, and all reachable nodes know it. */
-  leads(placement: Placement): boolean;
+  /** HOT PATH. Whether this node leads the key, and all reachable nodes know it. */
+  leads(placement: Placement, address: Address): boolean;
   /** Calls one of the waiter's methods, at once or when the other nodes have confirmed who leads its key. */
   begin(waiter: LeaderWaiter): void;
   /** After a stall, resolves when the other nodes have confirmed who leads. Undefined: there was none. */

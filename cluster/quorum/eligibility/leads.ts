@@ -171,7 +171,7 @@ export class Leads implements KnowsLeads {
     return this.#standings.isOut(id);
   }
 
-  leads(placement: Placement): boolean {
+  leads(placement: Placement, _address: Address): boolean {
     if (placement.ledAt === this.#stamp) return true;
     if (!this.#isLead(placement) || !this.#areTold()) return false;
     placement.ledAt = this.#stamp;
@@ -182,7 +182,7 @@ export class Leads implements KnowsLeads {
   begin(change: LeaderWaiter): void {
     this.look();
     const placement = this.around.placementOf(change.address);
-    if (this.leads(placement)) change.begin();
+    if (this.leads(placement, change.address)) change.begin();
     else if (this.#isSlow || this.isStopped || !this.#isLead(placement)) change.goesElsewhere();
     else {
       this.#waiting.push(change);

@@ -22,10 +22,10 @@ test('a node leads nothing before all in reach have noted what it knows', async 
   const { became } = node.change(SLOT_OF_OWN);
   await node.note(first);
   t.deepEqual(became, []);
-  t.false(node.leads.leads(node.placement(SLOT_OF_OWN)));
+  t.false(node.leads.leads(node.placement(SLOT_OF_OWN), node.keyIn(SLOT_OF_OWN)));
   await node.note(first, second);
   t.deepEqual(became, ['begun']);
-  t.true(node.leads.leads(node.placement(SLOT_OF_OWN)));
+  t.true(node.leads.leads(node.placement(SLOT_OF_OWN), node.keyIn(SLOT_OF_OWN)));
 });
 
 test('a node that is in leads its keys, and is told of others, though there was no link to it yet', async (t) => {
