@@ -31,6 +31,9 @@ export class Counters {
   transactions_sent = 0;
   /** Transactions that this node ended as a lead of their keys, because their own nodes had gone. */
   transactions_resolved = 0;
+  /** Key prefixes whose leadership this node has claimed, and those that it has released while it was eligible. */
+  prefix_claims = 0;
+  prefix_releases = 0;
   /** Strict keys that had siblings from the time before, of which only the newest was kept. */
   strict_siblings_settled = 0;
   read_repairs = 0;

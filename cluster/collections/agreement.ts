@@ -39,7 +39,7 @@ export class Agreement {
     this.#node = quorum;
   }
 
-  /** HOT PATH. Whether the collection was compared since this node last became its leader, or since eligibility changed. */
+  /** HOT PATH. Whether the collection was compared since this node last became its leader, or since eligibility or claims changed. */
   isCurrent(address: Address): boolean {
     const { targets, ledSinceUs } = placementOf(this.#node, address);
     return targets.length === 1 || this.#comparedIn.get(address.name) === ledSinceUs;

@@ -122,6 +122,7 @@ export class Executor {
   /** Queues a program. `after` is the position of an earlier program of its client with some of the same keys. */
   submitProgram(job: ProgramJob, after: QueuePosition | undefined): QueuePosition {
     this.around.quorum.counters.transactions++;
+    this.around.quorum.leads.noteProgram(job.keys);
     let group = after instanceof ProgramGroup ? after : this.#groupFor(job);
     while (!group.takesMore) {
       if (group.state === 'ended') group = group.next ?? this.#groupFor(job);

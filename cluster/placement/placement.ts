@@ -50,7 +50,7 @@ export interface Placement {
   readonly inMotion: boolean;
   /** Placements with the same number have the same nodes in the same roles. Their fallbacks may be in another order. */
   readonly group: number;
-  /** Kept by `quorum/eligibility/leads.ts`: at which of its stamps this node was found to lead these keys, and since when it has done so (monotonic). */
+  /** Kept by `quorum/eligibility/leads.ts`: at which of its stamps this node was found to lead any of these keys, and since when it has done so (monotonic). */
   ledAt: number;
   ledSinceUs: number;
 }

@@ -23,9 +23,9 @@ export function coordinatorOf(node: Placing, address: Address, tried: readonly T
   return firstReachable(targets, node.keyspaces.ofRow(address).sloppy ? targets.length : n, tried);
 }
 
-/** The first eligible primary. If there is none, the first reachable node leads, and can run the commands that merge. */
+/** The claimant of the key's prefix, or else the first eligible primary. If there is none, the first reachable node leads, and can run the commands that merge. */
 export function leaderOf(node: Leading, address: Address): Target | undefined {
-  return node.leads.leadOf(placementOf(node, address)) ?? coordinatorOf(node, address, []);
+  return node.leads.leadOf(placementOf(node, address), address) ?? coordinatorOf(node, address, []);
 }
 
 /** Whether this node is the key's leader, as far as it knows. */

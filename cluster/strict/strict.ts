@@ -23,6 +23,7 @@ import { tidiedValue } from './one-value.js';
 import { serveRows } from './own-rows.js';
 import { questionsOf } from './questions.js';
 import { QuickReads } from './quick-reads.js';
+import { nOfKey } from './rules.js';
 import { hasPrimaries, noMajority, placeOf, type StrictNode } from './strict-node.js';
 import { idsOf, type StrictPlace, strictPlace } from './terms.js';
 import { Turning, type TurningParts } from './turning.js';
@@ -112,6 +113,13 @@ export class Strict implements StrictKeys, BackgroundTask {
 
   covers(address: Address): boolean {
     return this.#turning.covers(address);
+  }
+
+  /** Whether any key with this prefix is strict, or is becoming so. */
+  overlaps(prefix: string): boolean {
+    if (!this.isOn) return false;
+    const { prefixes } = this.#turning;
+    return nOfKey(prefixes, prefix) > 0 || [...prefixes].some(([inner, n]) => n > 0 && inner.startsWith(prefix));
   }
 
   hindrance(address: Address): Failure | undefined {

@@ -68,6 +68,8 @@ const REQUESTS: readonly MetricRow[] = [
   one('forwarded_total', 'forwarded', 'Operations that this node passed on to their coordinator.'),
   one('run_again_total', 'run_again', 'Operations that were run again, because their coordinator failed.'),
   one('stand_in_writes_total', 'stand_ins', 'Copies that went to another node in place of a primary.'),
+  one('prefix_claims_total', 'prefix_claims', 'Key prefixes whose leadership this node has claimed.'),
+  one('prefix_releases_total', 'prefix_releases', 'Claimed key prefixes that this node has released.'),
   one('transactions_total', 'transactions', 'Transactions, scripts and other steps on several keys.'),
   one('transactions_run_again_total', 'transactions_run_again', 'How often a transaction began anew.'),
   one('transactions_given_up_total', 'transactions_given_up', 'Transactions that waited for their keys in vain.'),

@@ -139,8 +139,8 @@ finds(
   'while a node joins of which some hear late',
   Leads.prototype,
   'leads',
-  function (this: Leads, placement) {
-    const lead = this.leadOf(placement);
+  function (this: Leads, placement, address) {
+    const lead = this.leadOf(placement, address);
     return lead === undefined || lead.peer === undefined;
   },
 );

@@ -44,6 +44,8 @@ export class FirstLeads implements KnowsLeads {
     return 0;
   }
 
+  noteProgram(): void {}
+
   look(): void {}
 
   wasRefused(): void {}

@@ -12,11 +12,19 @@ export interface LeaderWaiter {
   goesElsewhere(): void;
 }
 
+export interface ProgramKey {
+  readonly address: Address;
+  /** The program does not declare it. */
+  readonly isGuess?: boolean;
+}
+
 /** What the layers above use of leader eligibility (`leads.ts`). */
 export interface KnowsLeads {
   readonly isStopped: boolean;
-  /** HOT PATH. The leader of these keys. Undefined: none of their primaries is eligible. */
-  leadOf(placement: Placement): Target | undefined;
+  /** HOT PATH. The leader of the key, or without one, of all unclaimed keys. Undefined: no primary is eligible. */
+  leadOf(placement: Placement, address?: Address): Target | undefined;
+  /** HOT PATH. A program on these keys is queued here. This node may claim their prefix later. */
+  noteProgram(keys: readonly ProgramKey[]): void;
   /** HOT PATH. Whether that node is known to be ineligible. */
   isOut(id: NodeId): boolean;
   /** HOT PATH. Whether this node leads the key, and all reachable nodes know it. */

@@ -1,6 +1,6 @@
 /**
  * Who leads a key. Whatever reads a key and then changes it runs at its lead, which is the first of its primaries that is *in*
- * (`standings.ts`). A node leads nothing because it thinks so:
+ * (`standings.ts`), unless another one has claimed its prefix (`claims.ts`). A node leads nothing because it thinks so:
  *
  * ```
  *   this node                                     each other node in reach
@@ -18,7 +18,7 @@ import type { Routes } from '../../placement/routes.js';
 import type { Target } from '../../placement/target.js';
 import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
-import { Address, parseAddressName } from '../../ring/address.js';
+import { Address, ownerKey, parseAddressName } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import { bytesOfText } from '../../short-bytes.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
@@ -26,8 +26,10 @@ import { readable } from '../../wire/byte-fields.js';
 import { NOTICE_MS } from '../../wire/limits.js';
 import type { Peer } from '../../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../../wire/queries.js';
+import { type ClaimDependencies, ClaimPolicy } from './claim-policy.js';
+import { ClaimIndex, type LiveClaim, primaryOf } from './claims.js';
 import { type Leading, whenHandedOver } from './hand-over.js';
-import type { KnowsLeads, LeaderWaiter } from './knows-leads.js';
+import type { KnowsLeads, LeaderWaiter, ProgramKey } from './knows-leads.js';
 import { encodeNote, encodeOwed, readLeadsMessage } from './leads-message.js';
 import {
   COME_IN_MS,
@@ -57,16 +59,13 @@ export interface KnownMembers {
   compareWith(id: NodeId): Promise<unknown>;
 }
 
-interface Around {
+interface Around extends ClaimDependencies {
   readonly world: Pick<World, 'clock' | 'timers' | 'log'>;
-  readonly self: NodeId;
   readonly others: Others;
   readonly routes: Routes;
   readonly hybridClock: HybridClock;
   /** Undefined: they never change. */
   readonly members: KnownMembers | undefined;
-  /** The place of a key, by its address. */
-  readonly placementOf: (address: Address) => Placement;
   /** How many nodes have to be there so that anything can be written. */
   readonly writersMin: number;
   /** How many nodes are on the ring. */
@@ -79,6 +78,10 @@ interface Around {
 
 export class Leads implements KnowsLeads {
   readonly #standings = new Standings();
+  #claims = new ClaimIndex([]);
+  readonly #policy: ClaimPolicy;
+  /** The news with which this node last changed its claims. */
+  #claimedAt = 0;
   /** Rises when it has to be found out anew whether this node may lead a place: see `Placement.ledAt`. */
   #stamp = 1;
   /** Counts what this node learns: who is in, who is a member, who holds what. */
@@ -110,6 +113,7 @@ export class Leads implements KnowsLeads {
     private readonly leading: () => Leading,
   ) {
     this.#lookedUs = around.world.clock.monotonicUs();
+    this.#policy = new ClaimPolicy(around, this);
     this.#lostLinks = new LostLinks(around, {
       isIn: (id) => this.#standings.isIn(id),
       isOut: (id) => this.#says({ node: id, out: this.#standings.of(id).in }),
@@ -119,7 +123,10 @@ export class Leads implements KnowsLeads {
   /** To be called before any link stands. While this node `isUnready` it stays out, unless another one is away or has missed something. */
   start(isUnready: () => boolean = () => false): void {
     const { memberCount, others, world } = this.around;
-    this.#timer = world.timers.every(STANDSTILL_LOOK_MS, () => this.look());
+    this.#timer = world.timers.every(STANDSTILL_LOOK_MS, () => {
+      this.look();
+      this.#policy.review(this.#lookedUs / 1000);
+    });
     this.#staysOut = () =>
       isUnready() && [...others.values()].every((peer) => peer.reachable() && this.#standings.isWhole(peer.id));
     this.#comeIn();
@@ -159,7 +166,37 @@ export class Leads implements KnowsLeads {
     this.#review();
   }
 
-  leadOf({ targets, n }: Placement): Target | undefined {
+  noteProgram(keys: readonly ProgramKey[]): void {
+    this.#policy.noteProgram(keys);
+  }
+
+  /** The prefixes that this node claims. */
+  get claimed(): string[] {
+    return this.#standings.claimsOf(this.around.self).map(({ prefix }) => prefix);
+  }
+
+  /** Claims these prefixes, and releases all others. */
+  setClaims(prefixes: readonly string[]): void {
+    const { hybridClock, self } = this.around;
+    const { in: last, claims } = this.#standings.of(self);
+    const version = Math.max(hybridClock.next(), (claims?.version ?? 0) + 1);
+    const list = prefixes.map(
+      (prefix) => claims?.list.find((old) => old.prefix === prefix) ?? { prefix, number: version },
+    );
+    this.#claimedAt = this.#news + 1;
+    this.#says({ node: self, in: last, claims: { version, list } });
+  }
+
+  /** HOT PATH. The claim that decides who leads the key. */
+  claimOn(placement: Placement, address: Address): LiveClaim | undefined {
+    const claim = this.#claims.isEmpty ? undefined : this.#claims.covering(ownerKey(address), placement);
+    return claim === undefined || this.around.strict().covers(address) ? undefined : claim;
+  }
+
+  leadOf(placement: Placement, address?: Address): Target | undefined {
+    const claim = address && this.claimOn(placement, address);
+    if (claim !== undefined) return primaryOf(placement, claim.node);
+    const { targets, n } = placement;
     for (let place = 0; place < n; place++) {
       const target = targets[place];
       if (target !== undefined && this.#standings.isIn(target.id)) return target;
@@ -171,9 +208,9 @@ export class Leads implements KnowsLeads {
     return this.#standings.isOut(id);
   }
 
-  leads(placement: Placement, _address: Address): boolean {
-    if (placement.ledAt === this.#stamp) return true;
-    if (!this.#isLead(placement) || !this.#areTold()) return false;
+  leads(placement: Placement, address: Address): boolean {
+    if (placement.ledAt === this.#stamp) return this.#claims.isEmpty || this.#isLead(placement, address);
+    if (!this.#isLead(placement, address) || !this.#areTold()) return false;
     placement.ledAt = this.#stamp;
     placement.ledSinceUs = this.around.world.clock.monotonicUs();
     return true;
@@ -183,7 +220,7 @@ export class Leads implements KnowsLeads {
     this.look();
     const placement = this.around.placementOf(change.address);
     if (this.leads(placement, change.address)) change.begin();
-    else if (this.#isSlow || this.isStopped || !this.#isLead(placement)) change.goesElsewhere();
+    else if (this.#isSlow || this.isStopped || !this.#isLead(placement, change.address)) change.goesElsewhere();
     else {
       this.#waiting.push(change);
       void this.#tellAll();
@@ -301,8 +338,8 @@ export class Leads implements KnowsLeads {
   }
 
   /** Where no primary is in, any node may run what merges. */
-  #isLead(placement: Placement): boolean {
-    const lead = this.leadOf(placement);
+  #isLead(placement: Placement, address: Address): boolean {
+    const lead = this.leadOf(placement, address);
     return lead === undefined || lead.peer === undefined;
   }
 
@@ -362,6 +399,9 @@ export class Leads implements KnowsLeads {
       if (news === 'who is in') changed.push(standing.node);
     }
     if (changed.length === 0) return;
+    this.#claims = new ClaimIndex(
+      this.#standings.changedSince(0).flatMap(({ node }) => this.#standings.claimsOf(node)),
+    );
     if (this.#isOutSinceStart) this.#comeInIfOthersLack();
     this.#news++;
     this.#stamp++;
@@ -417,6 +457,8 @@ export class Leads implements KnowsLeads {
       if (areAll) this.#writtenAt = news;
       if (this.isStopped) return;
       if (areAll && hasStoodStill && news === this.#news) this.#hasStoodStill = false;
+      // Until a release is known, this node and the next leader each send the keys to the other, and neither waits.
+      if (areAll && news < this.#claimedAt) continue;
       // What came meanwhile is only for those to hear who wait for it.
       if (areAll && (this.#areTold() || (this.#waiting.length === 0 && !this.#hasStoodStill))) return;
       if (!areAll) await new Promise<void>((resolve) => void world.timers.after(TELL_AGAIN_MS, resolve));
@@ -434,7 +476,7 @@ export class Leads implements KnowsLeads {
       const reply = await askAnyway(this, peer, QUERY_KIND.leads, note);
       if (typeof reply === 'string') return !this.#isInReach(peer);
       const answer = readable(() => readLeadsMessage(reply));
-      if (answer?.kind !== 'note') {
+      if (answer?.kind !== 'note' && answer?.kind !== 'claims') {
         world.log.error({ peer: peer.id }, 'a node answered badly to who leads');
         return false;
       }
@@ -456,7 +498,8 @@ export class Leads implements KnowsLeads {
   #leadOfKey(name: string): Target | undefined {
     const { placementOf, routes } = this.around;
     const { db, key } = parseAddressName(name);
-    return this.leadOf(placementOf(Address.of(db, bytesOfText(key), routes.partitionCount)));
+    const address = Address.of(db, bytesOfText(key), routes.partitionCount);
+    return this.leadOf(placementOf(address), address);
   }
 
   /** Others may lead its keys by now. They say so when they are told. */

@@ -29,3 +29,17 @@ assert(STANDSTILL_MS < SILENT_MAX_MS && READ_FRESH_MS < REACH_MS_MAX);
 
 /** For this long after a leader was asked for locks, it certainly still grants them, and for as long again to cover a commit. */
 export const HELD_MS = 200;
+
+export const CLAIM = {
+  /** A prefix is claimed after `programs` programs within `windowMs` whose first `sameKeys` declared keys are equal. */
+  programs: 16,
+  windowMs: 4_000,
+  sameKeys: 3,
+  /** These bound the memory for counting programs. */
+  countedMax: 1_024,
+  keyBytesMax: 256,
+  perNodeMax: 64,
+  /** The least time between two changes of a node's claims. After each, all leaders have their view confirmed again. */
+  changeMs: 1_000,
+  idleMs: 60_000,
+} as const;

@@ -3,6 +3,7 @@
  * the number of the "in" that this ends. So whatever comes late, or twice, changes nothing. Pure.
  */
 import type { NodeId } from '../../ring/ring.js';
+import type { ClaimList, LiveClaim } from './claims.js';
 
 export interface Standing {
   readonly node: NodeId;
@@ -12,6 +13,8 @@ export interface Standing {
   readonly out: number;
   /** Since which "in" it has missed nothing: it has what was written before that too. */
   readonly whole: number;
+  /** Its prefix claims, which end with this "in". */
+  readonly claims?: ClaimList | undefined;
 }
 
 /** What somebody says of a node. What is missing has not changed. */
@@ -46,20 +49,27 @@ export class Standings {
     return last > out && whole === last;
   }
 
-  /** Takes what somebody says of a node, as the news with the number `at`. Returns of what it is news. */
+  /** Takes what somebody says of a node, as the news with the number `at`. Returns of what it is news; claims count as 'who is in'. */
   take({ node, ...said }: Said, at = 1): 'who is in' | 'who is whole' | undefined {
     const known = this.of(node);
     const { in: last, out, whole } = { ...UNKNOWN, ...said };
-    const isOfIn = last > known.in || out > known.out;
+    const isLater = (last - known.in || (said.claims?.version ?? 0) - (known.claims?.version ?? 0)) > 0;
+    const { claims } = isLater ? said : known;
+    const isOfIn = isLater || out > known.out;
     if (!isOfIn && whole <= known.whole) return undefined;
     const [nextIn, nextOut, nextWhole] = [
       Math.max(last, known.in),
       Math.max(out, known.out),
       Math.max(whole, known.whole),
     ];
-    this.#byNode.set(node, { node, in: nextIn, out: nextOut, whole: nextWhole });
+    this.#byNode.set(node, { node, in: nextIn, out: nextOut, whole: nextWhole, ...(claims && { claims }) });
     this.#changedAt.set(node, at);
     return isOfIn ? 'who is in' : 'who is whole';
+  }
+
+  /** The claims of a node, if it is eligible. */
+  claimsOf(node: NodeId): LiveClaim[] {
+    return this.isIn(node) ? (this.of(node).claims?.list ?? []).map((claim) => ({ ...claim, node })) : [];
   }
 
   /** What has changed since the news with the number `after`. */

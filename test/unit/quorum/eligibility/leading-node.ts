@@ -1,4 +1,6 @@
+import { Counters } from '../../../../cluster/counters.js';
 import { LockTable } from '../../../../cluster/executor/lock-table.js';
+import { Keyspaces } from '../../../../cluster/keyspaces/keyspaces.js';
 import type { Placement } from '../../../../cluster/placement/placement.js';
 import { Routes } from '../../../../cluster/placement/routes.js';
 import type { Target } from '../../../../cluster/placement/target.js';
@@ -26,6 +28,7 @@ type Said = Parameters<Standings['take']>[0];
 
 const N = 3;
 export const W = 2;
+const ROW = { prefix: '', n: N, r: 2, w: W, sloppy: true, reconcile: 'newest', durability: 'log' } as const;
 
 /** A question that another node was asked of who leads. */
 interface Question {
@@ -43,6 +46,9 @@ export class LeadingNode {
   readonly locks = new LockTable(this.world);
   readonly writes = new WritesInFlight({ isBehind: false, memoryBytesMax: 1_000_000 }, 1_000);
   readonly leads: Leads;
+  readonly counters = new Counters();
+  /** Whether all keys are strict. */
+  isStrict = false;
   readonly #routes: Routes;
 
   constructor(nodes = 3, members?: KnownMembers) {
@@ -64,6 +70,10 @@ export class LeadingNode {
         hybridClock: new HybridClock(this.world.clock, { floor: 0 }),
         members,
         placementOf: ({ partition }) => this.#routes.placement(partition, N),
+        keyspaces: new Keyspaces([ROW, { ...ROW, prefix: 'with:weak:', r: 1 }]),
+        counters: this.counters,
+        isUpgraded: () => true,
+        strict: () => ({ covers: () => this.isStrict, overlaps: () => this.isStrict }),
         writersMin: W,
         memberCount: () => nodes,
         evicts: () => false,
@@ -97,16 +107,16 @@ export class LeadingNode {
   }
 
   /** A key of the partition that this slot is in. */
-  keyIn(slot: Slot): Address {
+  keyIn(slot: Slot, prefix = 'k'): Address {
     for (let at = 0; ; at++) {
-      const address = Address.of(0, Buffer.from(`k${at}`), PARTITIONS);
+      const address = Address.of(0, Buffer.from(`${prefix}${at}`), PARTITIONS);
       if (address.partition === partitionOfSlot(slot)) return address;
     }
   }
 
   /** A change of such a key, and the words for what has become of it. */
-  change(slot: Slot): { readonly became: string[]; readonly name: string } {
-    const address = this.keyIn(slot);
+  change(slot: Slot, prefix?: string): { readonly became: string[]; readonly name: string } {
+    const address = this.keyIn(slot, prefix);
     const became: string[] = [];
     const waiter: LeaderWaiter = {
       address,
@@ -134,7 +144,7 @@ export class LeadingNode {
       const asked = peers.flatMap((peer) => this.questions(peer).map((question) => ({ peer, ...question })));
       if (asked.length === 0) return;
       for (const { peer, sent, message } of asked) {
-        if (message.kind === 'note') sent.reply(noteOf([{ node: peer.id, in: 1 }], message.members));
+        if ('members' in message) sent.reply(noteOf([{ node: peer.id, in: 1 }], message.members));
         else sent.reply(message.kind === 'owed' ? encodeOwed(0) : Buffer.of(1));
       }
     }

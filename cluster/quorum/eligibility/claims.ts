@@ -1,0 +1,53 @@
+/** HOT PATH. The live prefix claims of all nodes, and which of them covers a key. Pure. */
+import type { Placement } from '../../placement/placement.js';
+import type { Target } from '../../placement/target.js';
+import type { NodeId } from '../../ring/ring.js';
+
+/** Every claimed prefix ends with it. */
+export const SEPARATOR = ':';
+
+export interface Claim {
+  /** Binary string. It applies to all databases. */
+  readonly prefix: string;
+  /** The hybrid time at which it was made. */
+  readonly number: number;
+}
+
+/** All claims of one node. A higher version replaces a lower one. */
+export interface ClaimList {
+  readonly version: number;
+  readonly list: readonly Claim[];
+}
+
+export interface LiveClaim extends Claim {
+  readonly node: NodeId;
+}
+
+export class ClaimIndex {
+  readonly isEmpty: boolean;
+  readonly #byPrefix = new Map<string, LiveClaim[]>();
+  readonly #lengths: readonly number[];
+
+  constructor(claims: readonly LiveClaim[]) {
+    this.isEmpty = claims.length === 0;
+    this.#lengths = [...new Set(claims.map(({ prefix }) => prefix.length))].sort((a, b) => b - a);
+    for (const claim of claims.toSorted((a, b) => a.number - b.number || (a.node < b.node ? -1 : 1)))
+      this.#byPrefix.set(claim.prefix, [...(this.#byPrefix.get(claim.prefix) ?? []), claim]);
+  }
+
+  /** Among the matching claims of the key's primaries: the longest prefix, then the lowest number, then the lowest node id. */
+  covering(key: string, placement: Placement): LiveClaim | undefined {
+    for (const length of this.#lengths) {
+      if (length > key.length || key[length - 1] !== SEPARATOR) continue;
+      const claims = this.#byPrefix.get(key.slice(0, length));
+      if (claims === undefined) continue;
+      for (const claim of claims) if (primaryOf(placement, claim.node) !== undefined) return claim;
+    }
+    return undefined;
+  }
+}
+
+export function primaryOf({ targets, n }: Placement, node: NodeId): Target | undefined {
+  for (let place = 0; place < n; place++) if (targets[place].id === node) return targets[place];
+  return undefined;
+}
