@@ -4,6 +4,7 @@ import { EventEmitter, once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 import { FlowProducer, type Processor, Queue, QueueEvents, Worker, type WorkerOptions } from 'bullmq';
+import { Redis } from 'ioredis';
 import { waitUntil } from '../../../scripts/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
@@ -128,6 +129,24 @@ test.serial('BullMQ: a job waits for those that it is made of, which are in anot
   work(t, 'parts', 2, ({ data }) => Promise.resolve(data.part * 10));
   work(t, 'wholes', 0, async (whole) => Object.values(await whole.getChildrenValues()).sort());
   t.deepEqual(await job.waitUntilFinished(events), [10, 20, 30]);
+});
+
+test.serial('BullMQ: the node of a busy queue claims its prefix, and a worker elsewhere gets each job', async (t) => {
+  const queue = openQueue(t, 'busy', 0);
+  const client = new Redis({ port: cluster.node(0).port });
+  t.teardown(() => client.disconnect());
+  const claims = async () => Number(/prefix_claims:(\d+)/.exec(await client.info('everything'))?.[1]);
+  const before = await claims();
+  const added: unknown[] = [];
+  await waitUntil('a claim', READY_MS, async () => {
+    const jobs = await queue.addBulk(Array.from({ length: 8 }, () => ({ name: 'job', data: {} })));
+    added.push(...jobs.map(({ id }) => id));
+    return (await claims()) > before || `${added.length} jobs`;
+  });
+  const done: unknown[] = [];
+  work(t, 'busy', 1, ({ id }) => Promise.resolve(done.push(id)));
+  await waitUntil('all are done', READY_MS, () => done.length >= added.length || `${done.length}`);
+  t.deepEqual(done, added);
 });
 
 test.serial('BullMQ: a job goes on with another worker when its own is killed', async (t) => {
