@@ -486,7 +486,7 @@ export class ClusterNode {
     });
     queries.on(QUERY_KIND.databases, databases.answer);
     queries.on(QUERY_KIND.clock, clockRounds.answer);
-    this.waiting = new Waiting(quorum, this.peers, membership.self.id);
+    this.waiting = new Waiting(quorum, this.peers, membership.self.id, () => upgrade.isOver);
     queries.on(QUERY_KIND.waiting, this.waiting.answer);
     this.messages = new Messages(world.timers, this.peers, forwarding.process);
     queries.on(QUERY_KIND.messages, this.messages.answer);

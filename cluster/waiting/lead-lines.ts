@@ -7,9 +7,10 @@ import type { Timer, Timers } from '../ports/timers.js';
 import { type Address, addressName, isElement, type KeyMark, ownerOf } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { CollectionType } from '../version/collection.js';
+import { KeySets } from './key-sets.js';
 import { FORGET_MS, TELL_AGAIN_MS } from './limits.js';
 import { type Line, type Outcome, type Waiter, WaitingLine } from './line.js';
-import type { WaiterAtKey } from './message.js';
+import type { SetChanges, WaiterAtKey } from './message.js';
 import { Readers } from './readers.js';
 
 export interface LeadParts {
@@ -17,6 +18,7 @@ export interface LeadParts {
   readonly timers: Timers;
   /** Whether the key may have something, as far as this node knows. */
   readonly mayHold: (address: Address) => boolean;
+  readonly decodeKeys: (keys: string) => readonly Address[];
   /** Lets somebody try to take something from the key. Never rejects. */
   readonly call: (waiter: Waiter, address: Address) => Promise<Outcome>;
   /** Is given what has to hear of each write of a key, during the call that writes. Undefined: nothing, as nobody waits. */
@@ -39,12 +41,21 @@ interface LinesByKind extends Omit<AwaitedKey, 'waiting'> {
 
 export class LeadLines {
   readonly #keys = new Map<string, LinesByKind>();
+  readonly #sets: KeySets;
   #sweep: Timer | undefined;
 
-  constructor(private readonly parts: LeadParts) {}
+  constructor(private readonly parts: LeadParts) {
+    this.#sets = new KeySets(this, parts.mayHold, parts.decodeKeys);
+  }
+
+  changeSets(node: NodeId, { left, entered }: SetChanges): void {
+    if (entered.length > 0) this.#begin();
+    for (const id of left) this.#sets.leave(node, id);
+    for (const waiter of entered) this.#sets.enter(node, waiter, this.parts.clock.monotonicUs());
+  }
 
   enter(node: NodeId, places: readonly WaiterAtKey[]): void {
-    if (this.#keys.size === 0 && places.length > 0) this.#begin();
+    if (places.length > 0) this.#begin();
     const nowUs = this.parts.clock.monotonicUs();
     for (const place of places) {
       const { id, address, type } = place;
@@ -69,6 +80,7 @@ export class LeadLines {
   }
 
   awaited(): AwaitedKey[] {
+    this.#sets.activateAll();
     return [...this.#keys.values()].map(({ address, type, byKind }) => {
       return { address, type, waiting: [...byKind.values()].reduce((sum, { size }) => sum + size, 0) };
     });
@@ -80,13 +92,16 @@ export class LeadLines {
   }
 
   #begin(): void {
+    if (this.#sweep !== undefined) return;
     this.parts.listen((key) => this.#written(key));
     this.#sweep = this.parts.timers.every(TELL_AGAIN_MS, () => this.#tidyAll());
   }
 
   #written(key: KeyMark): void {
     const { db, key: owner } = isElement(key) ? ownerOf(key) : key;
-    const lines = this.#keys.get(addressName(db, owner));
+    const name = addressName(db, owner);
+    this.#sets.activate(name);
+    const lines = this.#keys.get(name);
     for (const line of lines?.byKind.values() ?? []) {
       line.written();
       void this.#callNext(lines as LinesByKind, line);
@@ -117,7 +132,11 @@ export class LeadLines {
     // The lines may have gone during a call, and others may have begun since.
     if (byKind.size > 0 || this.#keys.get(address.name) !== lines) return;
     this.#keys.delete(address.name);
-    if (this.#keys.size === 0) this.#end();
+    this.#endIfIdle();
+  }
+
+  #endIfIdle(): void {
+    if (this.#keys.size === 0 && this.#sets.isEmpty) this.#end();
   }
 
   #end(): void {
@@ -127,7 +146,10 @@ export class LeadLines {
   }
 
   #tidyAll(): void {
-    const beforeUs = this.parts.clock.monotonicUs() - FORGET_MS * 1000;
+    const nowUs = this.parts.clock.monotonicUs();
+    this.#sets.sweep(nowUs);
+    this.#endIfIdle();
+    const beforeUs = nowUs - FORGET_MS * 1000;
     for (const lines of this.#keys.values()) {
       for (const line of lines.byKind.values()) line.forget(beforeUs);
       this.#tidy(lines);

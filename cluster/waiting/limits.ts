@@ -12,5 +12,9 @@ export const READERS_CALLED_MAX = 16;
 export const ENTER_MS_MAX = 1_000;
 /** Keys are told in messages of about this length. */
 export const MESSAGE_BYTES = 256 * 1024;
+/** A waiter with this many keys registers them as sets. */
+export const SET_KEYS_MIN = 9;
+/** How long the end of such a wait may go unreported, so that it shares a message with the client's next wait. */
+export const LEAVE_DELAY_MS = 50;
 
 assert(FORGET_MS > 2 * TELL_AGAIN_MS);

@@ -18,9 +18,10 @@ import { readable } from '../wire/byte-fields.js';
 import type { Peer } from '../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 import { type AwaitedKey, LeadLines } from './lead-lines.js';
-import { CALL_LOOK_MS, ENTER_MS_MAX, MESSAGE_BYTES, TELL_AGAIN_MS } from './limits.js';
+import { CALL_LOOK_MS, ENTER_MS_MAX, LEAVE_DELAY_MS, MESSAGE_BYTES, SET_KEYS_MIN, TELL_AGAIN_MS } from './limits.js';
 import type { Outcome, Waiter } from './line.js';
-import { decodeMessage, decodeOutcome, encodeMessage, encodeOutcome, type WaiterAtKey } from './message.js';
+import { decodeKeys, decodeMessage, decodeOutcome, encodeMessage, encodeOutcome, type WaiterAtKey, type WaiterAtSet } from './message.js';
+import { KeySplitter, type KeysByLeader } from './split-keys.js';
 
 const NOTHING = Buffer.alloc(0);
 const DONE = Buffer.of(0);
@@ -41,6 +42,8 @@ export interface Waits {
 interface OwnWaiter extends Waits {
   /** Where it stands in line. */
   places: readonly Address[];
+  /** Instead of `places`, if it has many keys. */
+  sets: KeysByLeader | undefined;
   /** The attempt that is under way, and what it comes to. */
   trying: Promise<Outcome> | undefined;
   /** The one behind it, for all keys that leads call for meanwhile. Undefined among these: any key. */
@@ -50,6 +53,10 @@ interface OwnWaiter extends Waits {
 export class Waiting {
   readonly #own = new Map<number, OwnWaiter>();
   readonly #lines: LeadLines;
+  readonly #splitter = new KeySplitter((address) => leaderOf(this.node, address)?.id);
+  /** Not sent yet, by leader. */
+  readonly #setChanges = new Map<NodeId, { left: number[]; entered: WaiterAtSet[] }>();
+  #leaveTimer: Timer | undefined;
   #tellsAgain: Timer | undefined;
   #tellsSoon = false;
 
@@ -57,12 +64,14 @@ export class Waiting {
     private readonly node: QuorumDependencies,
     private readonly peers: PeerSet,
     private readonly self: NodeId,
+    private readonly isUpgraded: () => boolean,
   ) {
     const { clock, timers } = node.world;
     this.#lines = new LeadLines({
       clock,
       timers,
       mayHold: (address) => this.#mayHold(address),
+      decodeKeys: (keys) => readable(() => decodeKeys(keys, node.routes.partitionCount)) ?? [],
       call: (waiter, { key }) => this.#call(waiter, key),
       listen: (written) => node.replica.onKeyWritten('waiting', written),
     });
@@ -73,7 +82,7 @@ export class Waiting {
   /** From now on `waits` is called when there may be something. Resolves when it stands in the lines of its keys. */
   async begin(waits: Waits): Promise<void> {
     const { timers } = this.node.world;
-    const own: OwnWaiter = { ...waits, places: [], trying: undefined, next: undefined };
+    const own: OwnWaiter = { ...waits, places: [], sets: undefined, trying: undefined, next: undefined };
     this.#own.set(own.id, own);
     this.#tellsAgain ??= timers.every(TELL_AGAIN_MS, () => this.#tell('enter', this.#own.values()));
     await within(timers, ENTER_MS_MAX, Promise.all(this.#tell('enter', [own])));
@@ -89,7 +98,8 @@ export class Waiting {
     const own = this.#own.get(id);
     if (own === undefined) return;
     this.#own.delete(id);
-    this.#tell('leave', [own]);
+    if (own.sets === undefined) this.#tell('leave', [own]);
+    else this.#leaveSets(id, own.sets);
     if (this.#own.size > 0) return;
     this.#tellsAgain?.stop();
     this.#tellsAgain = undefined;
@@ -110,13 +120,15 @@ export class Waiting {
       void this.#attempt(message.id, message.key).then((outcome) => answer(encodeOutcome(outcome)));
       return;
     }
-    this.#lines[message.kind](from, message.places);
+    if (message.kind === 'sets') this.#lines.changeSets(from, message);
+    else this.#lines[message.kind](from, message.places);
     answer(DONE);
   };
 
   stop(): void {
     this.#tellsAgain?.stop();
     this.#tellsAgain = undefined;
+    this.#leaveTimer?.stop();
     this.#own.clear();
     this.#lines.stop();
   }
@@ -178,7 +190,7 @@ export class Waiting {
     const byLead = new Map<Peer | undefined, WaiterAtKey[]>();
     for (const own of waiters) {
       const { id, type, group } = own;
-      if (kind === 'enter') own.places = own.addresses();
+      if (kind === 'enter') this.#locate(own);
       for (const address of own.places) {
         const lead = leaderOf(this.node, address);
         if (lead === undefined) continue;
@@ -187,13 +199,54 @@ export class Waiting {
         places.push({ id, type, address, ...(group !== undefined && { group }) });
       }
     }
-    const answers: Promise<unknown>[] = [];
+    const answers = this.#sendSetChanges();
     for (const [peer, places] of byLead) {
       if (peer === undefined) this.#lines[kind](this.self, places);
       else {
         for (const some of inPartsOfBytes(places, ({ address }) => address.key.length, MESSAGE_BYTES)) {
           answers.push(ask(peer, QUERY_KIND.waiting, encodeMessage({ kind, places: some })));
         }
+      }
+    }
+    return answers;
+  }
+
+  /** Updates the waiter's keys. If it has many, their sets are queued for the leaders. */
+  #locate(own: OwnWaiter): void {
+    const { id, type } = own;
+    const addresses = own.addresses();
+    const hasMany = addresses.length >= SET_KEYS_MIN && type !== 'stream' && this.isUpgraded();
+    const sets = hasMany ? this.#splitter.split(addresses) : undefined;
+    own.sets = sets && [...sets.values()].every(({ length }) => length <= MESSAGE_BYTES) ? sets : undefined;
+    own.places = own.sets === undefined ? addresses : [];
+    for (const [leader, keys] of own.sets ?? []) this.#changesFor(leader).entered.push({ id, type, keys });
+  }
+
+  /** A leader that calls the waiter meanwhile is told that it has gone, and calls the next. */
+  #leaveSets(id: number, sets: KeysByLeader): void {
+    for (const leader of sets.keys()) this.#changesFor(leader).left.push(id);
+    this.#leaveTimer ??= this.node.world.timers.after(LEAVE_DELAY_MS, () => this.#sendSetChanges());
+  }
+
+  #changesFor(leader: NodeId): { left: number[]; entered: WaiterAtSet[] } {
+    const changes = this.#setChanges.get(leader) ?? { left: [], entered: [] };
+    this.#setChanges.set(leader, changes);
+    return changes;
+  }
+
+  #sendSetChanges(): Promise<unknown>[] {
+    const answers: Promise<unknown>[] = [];
+    this.#leaveTimer?.stop();
+    this.#leaveTimer = undefined;
+    for (const [leader, changes] of this.#setChanges) {
+      this.#setChanges.delete(leader);
+      if (leader === this.self) this.#lines.changeSets(leader, changes);
+      const peer = this.peers.get(leader);
+      if (peer === undefined) continue;
+      const [first = [], ...more] = inPartsOfBytes(changes.entered, ({ keys }) => keys.length, MESSAGE_BYTES);
+      for (const entered of [first, ...more]) {
+        const left = entered === first ? changes.left : [];
+        answers.push(ask(peer, QUERY_KIND.waiting, encodeMessage({ kind: 'sets', left, entered })));
       }
     }
     return answers;

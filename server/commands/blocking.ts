@@ -3,11 +3,11 @@
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Timer } from '../../cluster/ports/timers.js';
 import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
+import { partOf } from '../../cluster/short-bytes.js';
 import type { CollectionType } from '../../cluster/version/collection.js';
 import type { Outcome } from '../../cluster/waiting/line.js';
 import type { Block } from '../net/client-state.js';
 import type { ClientConnection } from '../net/connection.js';
-import { ownCopy } from '../resp/request-bytes.js';
 import type { Server } from '../server.js';
 import { parseDouble } from './arguments/double.js';
 import { type Attempt, type Attempted, attemptInTurn, attemptOnce, replyOf } from './attempt.js';
@@ -50,7 +50,13 @@ export function timeoutOf(argument: Buffer): number {
  * copies.
  */
 export function keptCall({ server, connection, slot, args }: Call): Call {
-  const own = args.map(ownCopy);
+  const memory = Buffer.allocUnsafeSlow(args.reduce((sum, { length }) => sum + length, 0));
+  let end = 0;
+  const own = args.map((arg) => {
+    memory.set(arg, end);
+    end += arg.length;
+    return partOf(memory, end - arg.length, end);
+  });
   slot.args = own;
   return { server, connection, slot, args: own };
 }

@@ -1,5 +1,9 @@
 /** Commands that remove elements from the first of several keys that has some, at once or when there are any. */
 import type { Keys } from '../../cluster/executor/keys.js';
+import type { Address } from '../../cluster/ring/address.js';
+import { isTextOf } from '../../cluster/short-bytes.js';
+import { SET_KEYS_MIN } from '../../cluster/waiting/limits.js';
+import type { ClientConnection } from '../net/connection.js';
 import type { CollectionType } from '../../cluster/version/collection.js';
 import { checkKeys } from './arguments/key-argument.js';
 import { type MultiplePop, readMultiplePop } from './arguments/multiple-pop.js';
@@ -81,8 +85,20 @@ function waitToPop(call: Call, keys: readonly Buffer[], pop: Pop, timeoutMs: num
   attemptOrWait(call, { type: pop.type, timeoutMs, attempt, emptyReply: NULL_ARRAY });
 }
 
-function popFirst({ connection, slot }: Call, keys: readonly Buffer[], { command, reply, undo }: Pop): Attempt {
+const lastAddresses = new WeakMap<ClientConnection, readonly Address[]>();
+
+/** A worker names the same keys again and again. If they are many it gets the same array, so they are hashed and encoded once. */
+function addressesOf(connection: ClientConnection, keys: readonly Buffer[]): readonly Address[] {
+  const last = lastAddresses.get(connection);
+  const isSame = ({ key }: Address, at: number): boolean => isTextOf(key, keys[at], 0, keys[at].length);
+  if (last?.length === keys.length && last[0].db === connection.addressOf(keys[0]).db && last.every(isSame)) return last;
   const addresses = keys.map((key) => connection.addressOf(key));
+  if (keys.length >= SET_KEYS_MIN) lastAddresses.set(connection, addresses);
+  return addresses;
+}
+
+function popFirst({ connection, slot }: Call, keys: readonly Buffer[], { command, reply, undo }: Pop): Attempt {
+  const addresses = addressesOf(connection, keys);
   const { resp } = slot.out;
   let putBack: Attempt['putBack'];
   function* run(within: Keys, isWaiting: boolean): Steps<Buffer | undefined> {
