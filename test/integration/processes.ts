@@ -5,13 +5,13 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PEER_TIMEOUT_MS_MAX, SILENT_MAX_MS } from '../../cluster/wire/limits.js';
-import { ask } from '../../scripts/processes/ask.js';
+import { ask, infoField } from '../../scripts/processes/ask.js';
 import { joiningNode, localNode, localNodes, type NodePorts, startAll } from '../../scripts/processes/local-nodes.js';
 import { NodeProcess, type ProcessEnd } from '../../scripts/processes/node-process.js';
 import { NODE_PROGRAM } from '../../scripts/processes/node-start.js';
 import { freePorts } from '../../scripts/processes/ports.js';
 import { removeFolder } from '../../scripts/processes/remove-folder.js';
-import { within } from '../../scripts/processes/wait.js';
+import { waitUntil, within } from '../../scripts/processes/wait.js';
 
 /** How long a node may take until it answers and sees its peers. */
 export const READY_MS = 120_000;
@@ -19,6 +19,7 @@ export const READY_MS = 120_000;
 const LEFT_MS = 240_000;
 /** How long a node may take to stop in order. */
 export const STOP_MS = 60_000;
+export const CATCH_UP_MS = 300_000;
 const PROGRAM_MS = 300_000;
 /** Where many processes share a core a request may take long, and a node may be silent for seconds: that is no error. */
 const PATIENCE = { 'request-timeout-ms': 10_000, 'peer-timeout-ms': PEER_TIMEOUT_MS_MAX };
@@ -35,6 +36,8 @@ export interface ClusterWishes {
   readonly nodeCount?: number;
   /** Options for every node, e.g. `['--durability', 'buffer']`, behind `PATIENT`. */
   readonly args?: readonly string[];
+  /** Leaves out `PATIENT`. */
+  readonly hasDefaultTimeouts?: boolean;
   /** Options of single nodes, which override those for every node. */
   readonly argsOf?: (index: number) => readonly string[];
   /** The program of another build, which the initial nodes run until `upgrade`. */
@@ -64,7 +67,7 @@ export class TestCluster {
   static async start(wishes: ClusterWishes = {}): Promise<TestCluster> {
     const folder = temporaryFolder();
     const ports = await portPairs(wishes.nodeCount ?? 3);
-    const args = [...PATIENT, ...(wishes.args ?? [])];
+    const args = [...(wishes.hasDefaultTimeouts === true ? [] : PATIENT), ...(wishes.args ?? [])];
     const argsOf = wishes.argsOf ?? (() => []);
     const { program = NODE_PROGRAM } = wishes;
     const nodes = localNodes(folder, ports, args).map((node, index) =>
@@ -176,6 +179,19 @@ export class TestCluster {
     await Promise.all(this.nodes.map((node) => node.kill()));
     removeFolder(this.folder);
   }
+}
+
+/** The manual's condition for restarting the next node. */
+export function waitUntilCaughtUp(ports: readonly number[]): Promise<void> {
+  return waitUntil('all nodes have caught up', CATCH_UP_MS, async () => {
+    for (const port of ports) {
+      for (const field of ['hints_pending', 'catching_up']) {
+        const value = await infoField(port, 'healing', field);
+        if (value !== '0') return `${field} is ${value} at port ${port}`;
+      }
+    }
+    return true;
+  });
 }
 
 function folderOf({ start: { args } }: NodeProcess): string {

@@ -4,13 +4,12 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { buildRevision } from '../../scripts/bench/revision.js';
 import { untilHealed } from '../../scripts/chaos/healing.js';
-import { ask, infoField, infoFields } from '../../scripts/processes/ask.js';
+import { ask, infoFields } from '../../scripts/processes/ask.js';
 import type { NodeProcess } from '../../scripts/processes/node-process.js';
 import { removeFolder } from '../../scripts/processes/remove-folder.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
 import { SEED } from '../run-mode.js';
 import { Prng } from '../simulation/prng.js';
-import { STOP_MS, TestCluster, temporaryFolder } from './processes.js';
+import { CATCH_UP_MS, STOP_MS, TestCluster, temporaryFolder, waitUntilCaughtUp } from './processes.js';
 import { UpgradeLoad } from './upgrade-load.js';
 import {
   Counters,
@@ -33,7 +32,6 @@ const REQUESTS_ONE_DOWN = 20;
 /** The states of the cluster: the release alone, then for each node its downtime and the time after its upgrade. */
 const STATE_COUNT = 1 + 2 * NODE_COUNT;
 const PROBLEMS_SHOWN = 30;
-const CATCH_UP_MS = 300_000;
 const TEST_MS = 1_800_000;
 
 const buildFolder = temporaryFolder();
@@ -109,19 +107,6 @@ async function assertBuilds(t: ExecutionContext, cluster: TestCluster, upgradedC
 
 async function buildOf({ port }: NodeProcess): Promise<string> {
   return (await infoFields(port, 'replication')).has(FIELD_ADDED_SINCE_RELEASE) ? 'current' : 'release';
-}
-
-/** The manual's condition for restarting the next node. */
-function waitUntilCaughtUp(ports: readonly number[]): Promise<void> {
-  return waitUntil('all nodes have caught up', CATCH_UP_MS, async () => {
-    for (const port of ports) {
-      for (const field of ['hints_pending', 'catching_up']) {
-        const value = await infoField(port, 'healing', field);
-        if (value !== '0') return `${field} is ${value} at port ${port}`;
-      }
-    }
-    return true;
-  });
 }
 
 function assertNone(t: ExecutionContext, problems: readonly string[], context: string): void {
