@@ -20,7 +20,15 @@ import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 import { type AwaitedKey, LeadLines } from './lead-lines.js';
 import { CALL_LOOK_MS, ENTER_MS_MAX, LEAVE_DELAY_MS, MESSAGE_BYTES, SET_KEYS_MIN, TELL_AGAIN_MS } from './limits.js';
 import type { Outcome, Waiter } from './line.js';
-import { decodeKeys, decodeMessage, decodeOutcome, encodeMessage, encodeOutcome, type WaiterAtKey, type WaiterAtSet } from './message.js';
+import {
+  decodeKeys,
+  decodeMessage,
+  decodeOutcome,
+  encodeMessage,
+  encodeOutcome,
+  type WaiterAtKey,
+  type WaiterAtSet,
+} from './message.js';
 import { KeySplitter, type KeysByLeader } from './split-keys.js';
 
 const NOTHING = Buffer.alloc(0);

@@ -2,9 +2,9 @@
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { isTextOf } from '../../cluster/short-bytes.js';
+import type { CollectionType } from '../../cluster/version/collection.js';
 import { SET_KEYS_MIN } from '../../cluster/waiting/limits.js';
 import type { ClientConnection } from '../net/connection.js';
-import type { CollectionType } from '../../cluster/version/collection.js';
 import { checkKeys } from './arguments/key-argument.js';
 import { type MultiplePop, readMultiplePop } from './arguments/multiple-pop.js';
 import { type Attempt, attemptOnce, ignoreIfWaiting } from './attempt.js';
@@ -91,7 +91,8 @@ const lastAddresses = new WeakMap<ClientConnection, readonly Address[]>();
 function addressesOf(connection: ClientConnection, keys: readonly Buffer[]): readonly Address[] {
   const last = lastAddresses.get(connection);
   const isSame = ({ key }: Address, at: number): boolean => isTextOf(key, keys[at], 0, keys[at].length);
-  if (last?.length === keys.length && last[0].db === connection.addressOf(keys[0]).db && last.every(isSame)) return last;
+  if (last?.length === keys.length && last[0].db === connection.addressOf(keys[0]).db && last.every(isSame))
+    return last;
   const addresses = keys.map((key) => connection.addressOf(key));
   if (keys.length >= SET_KEYS_MIN) lastAddresses.set(connection, addresses);
   return addresses;

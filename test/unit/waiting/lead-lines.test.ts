@@ -19,6 +19,7 @@ test('whoever comes while the last one is being served is called when there is s
   const lines = new LeadLines({
     clock: { nowMs: () => 0, monotonicUs: () => 0 },
     timers: { every: () => ({ stop: () => undefined }) } as unknown as LeadParts['timers'],
+    decodeKeys: () => [],
     mayHold: () => isThere,
     call: ({ id }) => new Promise((end) => calls.push({ id, end })),
     listen(given) {

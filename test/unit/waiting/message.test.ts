@@ -20,6 +20,7 @@ const MESSAGES: readonly WaitingMessage[] = [
       { id: 2, type: 'stream', group: 'a\xff', address },
     ],
   },
+  { kind: 'sets', left: [1, 2], entered: [{ id: 3, type: 'list', keys: '\x00k\xff' }] },
   { kind: 'leave', places: [] },
   { kind: 'call', id: 7 },
   { kind: 'call', id: 7, key: '\x00k\xff' },
