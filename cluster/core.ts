@@ -1,5 +1,6 @@
 /** Puts together what runs requests on keys: `routing/`, `executor/`, `collections/`, and the adapter in `compat/`. */
 
+import { within } from './background/deadline.js';
 import { answerSummaries } from './collections/answer-summaries.js';
 import { LargeCollections } from './collections/large-collections.js';
 import { ONE_ROW_CACHE_SHARE } from './collections/limits.js';
@@ -7,6 +8,7 @@ import type { CollectionOptions } from './collections/many-rows.js';
 import { OneRowCache } from './collections/one-row.js';
 import { Grants } from './compat/grants.js';
 import { answerRows } from './compat/leader-rows.js';
+import { WRITTEN_MS_MAX } from './compat/limits.js';
 import { LockClient } from './compat/lock-client.js';
 import { answerLocks } from './compat/lock-service.js';
 import type { Databases } from './databases/databases.js';
@@ -16,12 +18,16 @@ import { KeyReader } from './executor/key-reader.js';
 import { LockTable } from './executor/lock-table.js';
 import type { StrictKeys } from './executor/strict-keys.js';
 import type { Peers } from './peers.js';
+import { BatchReplica } from './quorum/batches/batch-replica.js';
+import { BatchSender } from './quorum/batches/batch-sender.js';
+import { Receipts } from './quorum/batches/receipts.js';
 import type { QuorumDependencies } from './quorum/dependencies.js';
 import type { Leading } from './quorum/eligibility/hand-over.js';
 import type { NodeId } from './ring/ring.js';
 import type { Forwarding } from './routing/dependencies.js';
 import { InboundRequests } from './routing/inbound-requests.js';
 import { LongAnswers } from './routing/long-answers.js';
+import { OpenRequests } from './routing/open-requests.js';
 import { RequestBatcher } from './routing/request-batcher.js';
 import type { SessionDependencies } from './routing/session.js';
 import { Session } from './routing/session.js';
@@ -47,6 +53,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
   readonly leading: Leading;
   readonly #around: BatchDependencies;
   readonly #grants: Grants;
+  readonly #batchReplica: BatchReplica;
 
   /** Strict keyspaces and the executor call each other, so `makeStrict` must not use its argument at once. */
   constructor(quorum: QuorumDependencies, options: CoreOptions, makeStrict: (base: StrictBase) => S) {
@@ -65,9 +72,13 @@ export class Core<S extends StrictKeys = StrictKeys> {
     const grants = new Grants(locking, peers, self);
     const remote = new LockClient(quorum, grants, self);
     const oneRows = new OneRowCache(() => quorum.replica.memoryBytesMax * ONE_ROW_CACHE_SHARE);
-    this.#around = { ...locking, oneRows, remote, databases, valueBytesMax, isCache };
+    const batches = new BatchSender(quorum, self, options.isUpgraded);
+    const receipts = new Receipts(quorum);
+    const openRequests = new OpenRequests(quorum, batches, receipts, peers);
+    this.#batchReplica = new BatchReplica(quorum, receipts);
+    this.#around = { ...locking, batches, receipts, oneRows, remote, databases, valueBytesMax, isCache };
     const executor = new Executor(this.#around);
-    const routing = { quorum, executor, table, forwarding, longAnswers };
+    const routing = { quorum, executor, table, forwarding, longAnswers, receipts, openRequests };
     this.#grants = grants;
     this.strict = strict;
     this.large = large;
@@ -76,7 +87,10 @@ export class Core<S extends StrictKeys = StrictKeys> {
       writes: quorum.writes,
       revoke: (isMeant) => table.revoke(isMeant),
       whenUnlocked: (isMeant, done) => table.whenUnlocked(isMeant, done),
-      whenCommitted: () => grants.whenCommitted(),
+      whenCommitted: () => {
+        const writes = [...grants.completeCommits(), ...this.#batchReplica.completeTails()];
+        return writes.length === 0 ? undefined : within(quorum.world.timers, WRITTEN_MS_MAX, Promise.all(writes));
+      },
     };
   }
 
@@ -92,6 +106,8 @@ export class Core<S extends StrictKeys = StrictKeys> {
       QUERY_KIND.transaction,
       answerLocks({ quorum, strict, grants: this.#grants, longAnswers, valueBytesMax }),
     );
+    queries.on(QUERY_KIND.batch, this.#batchReplica.answer);
+    queries.on(QUERY_KIND.outcome, this.routing.receipts.answer);
     queries.on(QUERY_KIND.rows, answerRows(this.#around));
     queries.on(
       QUERY_KIND.collection,
@@ -110,5 +126,8 @@ export class Core<S extends StrictKeys = StrictKeys> {
   stop(): void {
     this.#around.table.stop();
     this.#grants.stop();
+    this.#around.batches.stop();
+    this.#around.receipts.stop();
+    this.#batchReplica.stop();
   }
 }

@@ -15,6 +15,12 @@ export class Counters {
   run_again = 0;
   /** Forwarded operations that arrived too late and were not run. */
   late_forwards = 0;
+  /** Forwarded requests whose reply was lost, by whether their outcome could be found out. */
+  outcomes_recovered = 0;
+  outcomes_unknown = 0;
+  /** Batches of this leader that committed, and that no replica accepted. */
+  batches_committed = 0;
+  batches_refused = 0;
   /** Objects that were sent to another node in place of a primary. */
   stand_ins = 0;
   hedged_reads = 0;

@@ -5,7 +5,6 @@
  * nothing was written, and the locks are released.
  */
 
-import { within } from '../background/deadline.js';
 import { ask } from '../background/peer-calls.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { type LockDependencies, LockSet } from '../executor/lock-set.js';
@@ -22,7 +21,7 @@ import { lifeOf } from '../version/actor.js';
 import { readable } from '../wire/byte-fields.js';
 import { decode, encode } from '../wire/codecs.js';
 import { QUERY_KIND } from '../wire/queries.js';
-import { CHECKS_GONE, COMMIT_LATE_MS, GRANT_MS_MAX, GRANTS_CHECK_MS, WRITTEN_MS_MAX } from './limits.js';
+import { CHECKS_GONE, COMMIT_LATE_MS, GRANT_MS_MAX, GRANTS_CHECK_MS } from './limits.js';
 import { lockMessages } from './lock-messages.js';
 
 /** The leader had revoked the locks, and has written nothing. Other nodes compare the reason as a string. */
@@ -188,11 +187,9 @@ export class Grants {
     return writing;
   }
 
-  /** As `Leading.whenCommitted`. */
-  whenCommitted(): Promise<unknown> | undefined {
-    const all = [...this.#writing, ...Array.from(this.#commits.values(), (commit) => this.#complete(commit))];
-    if (all.length === 0) return undefined;
-    return within(this.around.quorum.world.timers, WRITTEN_MS_MAX, Promise.all(all));
+  /** Writes the commits that this node knows of, because their nodes may have failed. */
+  completeCommits(): Promise<unknown>[] {
+    return [...this.#writing, ...Array.from(this.#commits.values(), (commit) => this.#complete(commit))];
   }
 
   stop(): void {

@@ -11,7 +11,10 @@ import { OneRow, type OneRowCache } from '../collections/one-row.js';
 import type { Databases } from '../databases/databases.js';
 import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
+import type { Placement } from '../placement/placement.js';
 import type { Target } from '../placement/target.js';
+import type { BatchSender } from '../quorum/batches/batch-sender.js';
+import type { Receipts } from '../quorum/batches/receipts.js';
 import { HELD_MS } from '../quorum/eligibility/limits.js';
 import { isPrimary, leaderOf, noQuorum, placementOf } from '../quorum/key-placement.js';
 import { beforeWriting } from '../quorum/outcome.js';
@@ -37,6 +40,8 @@ export const LOCKS_TAKEN: Failure = { code: 'Overloaded', reason: 'other transac
 export interface BatchDependencies extends LockDependencies {
   readonly oneRows: OneRowCache;
   readonly remote: RemoteLeaders;
+  readonly batches: BatchSender;
+  readonly receipts: Receipts;
   readonly databases: Pick<Databases, 'stored'>;
   /** The longest value that a client may write. It is the same on all nodes. */
   readonly valueBytesMax: number;
@@ -61,6 +66,10 @@ interface LeaderPart {
 export class Batch {
   /** By address name. */
   readonly slots = new Map<string, Slot>();
+  /** The slots that were filled from the local replica alone. Another replica must confirm them before the batch takes effect. */
+  readonly unread: Slot[] = [];
+  /** The keyspace and the replica set of these. */
+  #checked: { readonly keyspace: KeyspaceRow; readonly group: number } | undefined;
   #locks: LockSet | undefined;
   /** Set once other nodes take part, as leaders or as voters on strict keys. */
   remote: RemoteLocks | undefined;
@@ -78,10 +87,10 @@ export class Batch {
 
   constructor(
     readonly around: BatchDependencies,
-    /** Whether it is the batch of the running tick. */
-    private readonly isOfTick = false,
+    /** `tick`: the batch of the running tick. `checked`: it may skip quorum reads. */
+    private readonly kind?: 'tick' | 'checked',
   ) {
-    if (isOfTick) around.table.tick = { keys: this.slots, adopt: (address) => this.locks.adopt(address) };
+    if (kind === 'tick') around.table.tick = { keys: this.slots, adopt: (address) => this.locks.adopt(address) };
     this.#startedUs = this.#renewedUs = this.#confirmedUs = around.quorum.world.clock.monotonicUs();
   }
 
@@ -104,32 +113,40 @@ export class Batch {
   /** Releases the local locks of a batch that has written nothing that this replica lacks. */
   unlock(): void {
     if (this.isInTick) this.around.table.tick = undefined;
-    (this.isOfTick ? this.#locks : this.locks)?.unlock();
+    (this.kind === 'tick' ? this.#locks : this.locks)?.unlock();
   }
 
-  /** Locks a key without waiting, if this node is its only replica and has it in memory. */
+  /** Locks a key without waiting, if this node has it in memory and need not read other replicas first. */
   lockNow(address: Address): Slot | undefined {
     const { reader, table } = this.around;
-    const leader = this.#soleReplica(address);
-    const key = leader && reader.readNow(address);
-    if (leader === undefined || key === undefined) return undefined;
+    const placement = this.#placementToLock(address);
+    const key = placement && reader.readNow(address);
+    if (placement === undefined || key === undefined) return undefined;
     if (!(this.isInTick ? table.isUnlisted(address.name) : table.tryLock(address.name))) return undefined;
     if (!this.isInTick) this.locks.adopt(address);
-    return this.#addSlot(key, leader, true);
+    const slot = this.#addSlot(key, placement.targets[placement.ownPlace], true);
+    if (placement.written > 1) this.unread.push(slot);
+    return slot;
   }
 
-  /** This node, if it is the key's only replica and leader, and the batch has room for the key. */
-  #soleReplica(address: Address): Target | undefined {
+  /** Undefined unless this node leads the key, is its only replica or can have it checked, and the batch has room for it. */
+  #placementToLock(address: Address): Placement | undefined {
     const { quorum, strict } = this.around;
     const keyspace = quorum.keyspaces.ofRow(address);
     const placement = quorum.routes.placement(address.partition, keyspace.n);
-    if (!placement.isPrimary || placement.written > 1 || this.slots.size >= TRANSACTION_KEYS_MAX) return undefined;
+    if (!placement.isPrimary || this.slots.size >= TRANSACTION_KEYS_MAX) return undefined;
     if (this.#locks?.isEnded === true || this.strict !== undefined || (strict.isOn && strict.covers(address)))
       return undefined;
     // Unrelated jobs share the batch of a tick, and none should wait for another's stronger durability.
     this.#keyspace ??= keyspace;
-    if (this.isOfTick && keyspace.durability !== this.#keyspace.durability) return undefined;
-    return quorum.leads.leads(placement, address) ? placement.targets[0] : undefined;
+    if (this.kind === 'tick' && keyspace.durability !== this.#keyspace.durability) return undefined;
+    if (placement.written > 1 && this.kind !== 'checked') return undefined;
+    if (!quorum.leads.leads(placement, address)) return undefined;
+    if (placement.written === 1) return placement;
+    const { group } = placement;
+    if (this.#checked === undefined && this.around.batches.canCheck(keyspace, placement))
+      this.#checked = { keyspace, group };
+    return this.#checked?.keyspace === keyspace && this.#checked.group === group ? placement : undefined;
   }
 
   /**
@@ -308,7 +325,7 @@ export class Batch {
   #hasSameLeaders(): boolean {
     if (this.#locks?.isEnded === true) return false;
     // The only replica of a key is always its leader.
-    if (this.isOfTick) return true;
+    if (this.kind === 'tick') return true;
     for (const { address, leader } of this.slots.values()) {
       if (leaderOf(this.around.quorum, address)?.id !== leader.id) return false;
     }

@@ -2,7 +2,7 @@
  * HOT PATH. The end of a batch: each changed row is encoded once, as a final object under its leader's actor, and written.
  *
  * ```
- *   this node leads all keys    write to W replicas; the keys are unlocked as soon as the local replica has the rows
+ *   this node leads all keys    one `BatchWrite` if they have the same replicas, otherwise ordinary puts
  *   other nodes lead some       `RemoteLocks.commit`
  *   strict keys                 `StrictTransaction.commit`: prepare, decide, apply
  * ```
@@ -23,8 +23,15 @@ import type { Failure } from '../failure.js';
 import { inParts } from '../in-parts.js';
 import type { Durability } from '../memory/waiters.js';
 import { sleep } from '../ports/timers.js';
+import {
+  type BatchListener,
+  type BatchRefusal,
+  BatchWrite,
+  confirmAtReplica,
+  hasWitness,
+} from '../quorum/batches/batch-write.js';
 import { placementOf, unreachableQuorum } from '../quorum/key-placement.js';
-import { beforeWriting, SharedOutcome } from '../quorum/outcome.js';
+import { beforeWriting, mayHaveWritten, SharedOutcome } from '../quorum/outcome.js';
 import { durabilityAlone, storeAlone } from '../quorum/put-alone.js';
 import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
 import { writeAll } from '../quorum/write-all.js';
@@ -37,8 +44,9 @@ import { keyExpiryMs } from '../version/key-expiry.js';
 import { COLLECTION, LARGE } from '../version/kinds.js';
 import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../wire/limits.js';
 import type { Batch } from './batch.js';
+import { CommitChecks } from './commit-checks.js';
 import type { Job } from './job.js';
-import { ENCODED_AT_ONCE_MAX, PREFETCHED_ROWS } from './limits.js';
+import { PREFETCHED_ROWS } from './limits.js';
 import { LEADER_GONE } from './locked-key.js';
 import type { Slot } from './slot.js';
 
@@ -46,10 +54,15 @@ const TOO_SLOW: Failure = { code: 'Overloaded', reason: 'the transaction took to
 
 type Done = (failure: Failure | undefined) => void;
 
-export class Commit {
+const UNDECIDED: Failure = { code: 'OutcomeUnknown', reason: 'the replicas became unreachable during the commit' };
+
+export class Commit implements BatchListener {
+  readonly #checks: CommitChecks;
+  /** Whether a replica may have applied the batch although none has said so. */
+  #mayBeApplied = false;
   /** Whether every job has one key, so that no rows need to be written together. */
   readonly #isSeparable: boolean;
-  readonly #jobCount: number;
+  readonly #commandCount: number;
   /** The final rows, each with the leader of its key. */
   readonly #rows: (FinalRow & Pick<Slot, 'leader'>)[] = [];
   /** The element rows that many-row collections assume written. */
@@ -58,17 +71,18 @@ export class Commit {
   #isTooLarge = false;
 
   /**
-   * `done` is called once; unless the failure says otherwise,
+   * `ended` is called once; unless the failure says otherwise,
    * nothing was written. `unlocked` is called if the next batch on these keys can start before that.
    */
   constructor(
     private readonly batch: Batch,
     jobs: readonly Job[],
-    private readonly done: Done,
+    private readonly ended: Done,
     private readonly unlocked: () => void = () => undefined,
   ) {
     this.#isSeparable = jobs.every(({ address }) => address !== undefined);
-    this.#jobCount = jobs.length;
+    this.#commandCount = jobs.reduce((sum, { commandCount }) => sum + commandCount, 0);
+    this.#checks = new CommitChecks(batch, jobs);
   }
 
   start(): void {
@@ -88,7 +102,7 @@ export class Commit {
       quorum.replica.isDiskShort && [...batch.slots.values()].some(({ address }) => placementOf(quorum, address).n > 1);
     if (lacksRoom) batch.involveOthers();
     if (slow.length === 0 && batch.remote === undefined && batch.isFresh) {
-      this.#writeLocally();
+      this.#write();
       return;
     }
     batch.outlastTick();
@@ -97,6 +111,11 @@ export class Commit {
 
   async #finish(slow: readonly Slot[]): Promise<void> {
     const batch = this.batch;
+    // Growth and other leaders write without checks. Loading rows writes nothing.
+    if (batch.unread.length > 0 && (batch.remote !== undefined || slow.some((slot) => !this.#dirty.has(slot)))) {
+      const stale = await this.#checks.verify();
+      if (stale !== undefined) return this.#abort(stale);
+    }
     for (const slot of slow) {
       const { manyRows } = slot;
       const isStepwise = slot.isManyRows && manyRows !== undefined && manyRows.log.length > 0;
@@ -108,10 +127,14 @@ export class Commit {
         : this.#grow(slot));
       if (failure !== undefined) return this.#abort(failure);
     }
+    if (batch.remote !== undefined && this.#rows.length > 0 && this.#checks.arePending) {
+      const unannounced = await this.#checks.announce();
+      if (unannounced !== undefined) return this.#abort(unannounced);
+    }
     // A batch that has only read must know that too: its reads may be outdated by now.
     if (batch.strict === undefined && !(await batch.holdsLocks())) return this.#abort(LEADER_GONE);
     const { remote, strict } = batch;
-    if (remote === undefined) return this.#writeLocally();
+    if (remote === undefined) return this.#write();
     const refusal = this.#refusal(strict === undefined);
     if (refusal !== undefined || (this.#rows.length === 0 && strict === undefined)) return this.#abort(refusal);
     this.#checkIn(false);
@@ -125,12 +148,70 @@ export class Commit {
     this.done(await remote.commit(parts));
   }
 
-  #writeLocally(): void {
+  /** For a batch whose keys this node leads. */
+  #write(): void {
+    const batch = this.batch;
+    const { batches, quorum } = batch.around;
+    const first = this.#rows.at(0) ?? batch.unread.at(0);
+    const isReplicated = first !== undefined && batches.isOn() && hasWitness(quorum, first.address);
+    const storage = this.#isBulk ? 'bulk' : this.#isSeparable ? 'separable' : 'whole';
+    const content = isReplicated ? this.#checks.contentWith(this.#rows, storage) : undefined;
+    const route = content && batches.routeOf(content);
+    if (content !== undefined && route !== undefined) {
+      batch.outlastTick();
+      batch.locks.workingSinceUs = undefined;
+      if (this.#rows.length > 0) new BatchWrite(batches, route, content, this).start();
+      else
+        void confirmAtReplica(batches, route, content).then((refusal) => this.#abort(this.#checks.failureOf(refusal)));
+    } else if (first !== undefined && this.#checks.arePending) void this.#putAfterChecks();
+    else this.#put();
+  }
+
+  refused(refusal: BatchRefusal, mayBeApplied: boolean): void {
+    this.#mayBeApplied = mayBeApplied;
+    // It cannot be rolled back, and no primary is left to check it.
+    if (mayBeApplied) this.batch.unread.length = 0;
+    if (refusal === 'declined' && this.batch.unread.length === 0) void this.#putAfterChecks();
+    else this.#abort(this.#checks.failureOf(refusal));
+  }
+
+  store(merge: () => boolean): void {
+    this.#mute(true);
+    if (merge()) this.#stored();
+    else this.#mute(false);
+  }
+
+  progressed(progress: WriteProgress, isQuiet = false): void {
+    this.#checkIn(progress === 'local' && isQuiet);
+    this.batch.locks.unlockAfter(this.#rows, progress === 'nowhere' && this.#mayBeApplied ? 'elsewhere' : progress);
+    if (progress === 'local') this.unlocked();
+  }
+
+  readonly done: Done = (failure) => {
+    const isUndecided = this.#mayBeApplied && failure !== undefined;
+    // Before this node leads again, the replicas complete what they have accepted.
+    if (isUndecided) this.batch.around.quorum.leads.wasRefused();
+    this.ended(this.#checks.end(isUndecided && !mayHaveWritten(failure) ? UNDECIDED : failure));
+  };
+
+  /** The many rows of one command should not push other keys out of memory. */
+  get #isBulk(): boolean {
+    return this.#isSeparable && this.#rows.length >= this.#commandCount * LOT_ROWS_MIN;
+  }
+
+  async #putAfterChecks(): Promise<void> {
+    this.batch.outlastTick();
+    const failure =
+      (await this.#checks.verify()) ?? (this.#rows.length > 0 ? await this.#checks.announce() : undefined);
+    if (failure === undefined && (await this.batch.holdsLocks())) this.#put();
+    else this.#abort(failure ?? LEADER_GONE);
+  }
+
+  /** Writes the local replica first. */
+  #put(): void {
     const { around } = this.batch;
     const rows = this.#rows;
-    // The many rows of one command are a bulk write, which should not push other keys out of memory.
-    const isBulk = this.#isSeparable && rows.length >= this.#jobCount * LOT_ROWS_MIN;
-    const alone = isBulk ? undefined : durabilityAlone(around.quorum, this.batch.slots.values());
+    const alone = this.#isBulk ? undefined : durabilityAlone(around.quorum, this.batch.slots.values());
     const refusal = this.#refusal(!this.#isSeparable && alone === undefined);
     if (refusal !== undefined || rows.length === 0) {
       this.#abort(refusal);
@@ -140,21 +221,21 @@ export class Commit {
     const quiet = [...this.#dirty.keys()].every(({ manyRows }) => manyRows?.changed.size === 0);
     this.batch.outlastTick();
     let isWithinCall = true;
-    writeAll(around.quorum, rows, this.#isSeparable ? 'key' : 'led', this.done, (progress) => {
-      this.#checkIn(progress === 'local' && isWithinCall && quiet);
-      this.batch.locks.unlockAfter(rows, progress);
-      if (progress === 'local') this.unlocked();
-    });
+    writeAll(around.quorum, rows, this.#isSeparable ? 'key' : 'led', this.done, (progress) =>
+      this.progressed(progress, isWithinCall && quiet),
+    );
     isWithinCall = false;
+  }
+
+  #stored(): void {
+    this.#checkIn(this.#mute(false));
+    this.batch.unlock();
+    this.unlocked();
   }
 
   /** False: nothing was written. */
   #storeAlone(durability: Durability): boolean {
-    const stored = (): void => {
-      this.#checkIn(this.#mute(false));
-      this.batch.unlock();
-      this.unlocked();
-    };
+    const stored = (): void => this.#stored();
     this.#mute(true);
     if (storeAlone(this.batch.around.quorum, this.#rows, !this.#isSeparable, durability, stored, this.done))
       return true;
@@ -176,7 +257,8 @@ export class Commit {
   async #writeInSteps(slot: Slot, rows: ManyRows): Promise<void> {
     const batch = this.batch;
     const { quorum } = batch.around;
-    if (!(await batch.holdsLocks())) return this.#abort(LEADER_GONE);
+    const unannounced = await this.#checks.announce();
+    if (unannounced !== undefined || !(await batch.holdsLocks())) return this.#abort(unannounced ?? LEADER_GONE);
     const outcome = new SharedOutcome();
     const writes: Promise<void>[] = [];
     let failure = this.#encodeHeader(slot);
@@ -207,25 +289,21 @@ export class Commit {
 
   /** Adds the rows of a slot. `slow`: that needs I/O or takes long. */
   #encode(slot: Slot): Failure | 'slow' | undefined {
-    const { key, manyRows, oneRow } = slot;
+    const { key, manyRows } = slot;
     // The jobs that have used the slot ran before the flush, so their writes are flushed too.
     if (slot.isFlushed) {
       slot.oneRow = undefined;
       return undefined;
     }
+    const { commands, oneRowElementsMax } = this.batch.around.large.options;
+    if (slot.commitsSlowly(oneRowElementsMax)) return 'slow';
     if (manyRows !== undefined && manyRows.log.length > 0 && slot.isManyRows) {
-      if (manyRows.log.length > ENCODED_AT_ONCE_MAX) return 'slow';
       const dirty = manyRows.dirtyRows(manyRows.log.drain());
       this.#dirty.set(slot, dirty);
       const result = this.#encodeRows(slot, manyRows, dirty, true);
       return result ?? this.#encodeHeader(slot);
     }
-    const { commands, oneRowElementsMax } = this.batch.around.large.options;
-    if (
-      oneRow !== undefined &&
-      (oneRow.deferred !== undefined || (oneRow.isChanged && oneRow.size > oneRowElementsMax))
-    )
-      return 'slow';
+
     const object = slot.current();
     if (object === key.object || object === null) return undefined;
     if ('code' in object) return object;
@@ -385,8 +463,17 @@ export class Commit {
   }
 
   #abort(failure: Failure | undefined): void {
-    // Their logs are drained, so they cannot be rolled back.
-    this.batch.abort(this.#isTooLarge || this.#dirty.size > 0);
+    const isDrained = this.#isTooLarge || this.#dirty.size > 0;
+    if (isDrained || this.#mayBeApplied) {
+      // Drained logs cannot be rolled back, so the next batch reads these rows again.
+      for (const slot of this.batch.slots.values()) {
+        slot.oneRow = undefined;
+        slot.object = slot.key.object;
+      }
+      this.#checkIn(false);
+    }
+    if (this.#mayBeApplied) this.batch.locks.unlockAfter(this.#rows, 'elsewhere');
+    else this.batch.abort(isDrained);
     if (failure === LEADER_GONE && this.batch.isTooSlow) this.done(TOO_SLOW);
     else this.done(failure?.code === 'Unavailable' ? LEADER_GONE : failure);
   }

@@ -2,21 +2,20 @@
  * HOT PATH. Decides which jobs share a batch (see `README.md`).
  *
  * - A job whose keys need no wait runs at once, in the batch of the running tick.
- * - Single-key jobs queue per key, at the key's leader. All that arrive during one batch form the next.
+ * - Single-key jobs queue per key, at the key's leader (`key-queues.ts`).
  * - Programs that arrive in one tick share a batch, and so do those that wait for the same keys.
  */
 
 import type { Failure } from '../failure.js';
 import { leaderOf, placementOf } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
-import { NEVER_US } from '../wire/forward-stamp.js';
 import type { BatchDependencies } from './batch.js';
 import { Batch } from './batch.js';
 import { Commit } from './commit.js';
 import type { Job } from './job.js';
 import { ProgramJob } from './jobs.js';
-import { KEY_JOBS_MAX, PROGRAM_JOBS_MAX, TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from './limits.js';
-import { KEY_BUSY } from './locked-key.js';
+import { KeyQueues } from './key-queues.js';
+import { PROGRAM_JOBS_MAX, TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from './limits.js';
 import { BatchRunner } from './run-batches.js';
 import { whenEnded } from './run-jobs.js';
 import { Tx } from './tx.js';
@@ -46,11 +45,6 @@ class ProgramGroup implements QueuePosition {
   }
 }
 
-interface KeyQueue {
-  running: readonly Job[];
-  readonly waiting: Job[];
-}
-
 interface TickBatch {
   readonly batch: Batch;
   readonly jobs: Job[];
@@ -60,14 +54,14 @@ interface TickBatch {
 export class Executor {
   #tick: TickBatch | undefined;
   #isCommitDue = false;
-  /** Both by address name: the single-key jobs, and the last group of programs that wants the key. */
-  readonly #keyQueues = new Map<string, KeyQueue>();
+  readonly #keyQueues: KeyQueues;
+  /** By address name: the last group of programs that wants the key. */
   readonly #lastGroups = new Map<string, ProgramGroup>();
   /** The programs of this tick that wait for no other. Strict ones go by their leaders, so that a stalled leader holds up no others. */
   readonly #arriving = new Map<string, ProgramGroup>();
 
   constructor(private readonly around: BatchDependencies) {
-    around.table.onBusy = (name) => this.#turnAway(name);
+    this.#keyQueues = new KeyQueues(around);
   }
 
   /** Whether the tick's batch has the key's collection decoded. Reads are then fastest as jobs. */
@@ -108,15 +102,8 @@ export class Executor {
   }
 
   /** Queues a single-key job. It ends with `NOT_LEADER` unless this node leads the key. */
-  submit(job: Job, { name }: Address): void {
-    if (job.notAfterUs !== NEVER_US && this.around.table.isBusy(name)) {
-      job.end(KEY_BUSY);
-      return;
-    }
-    this.around.quorum.counters.coordinated_modifies++;
-    const queue = this.#keyQueues.get(name);
-    if (queue !== undefined) queue.waiting.push(job);
-    else this.#runNext(name, { running: [], waiting: [job] });
+  submit(job: Job, address: Address): void {
+    this.#keyQueues.submit(job, address);
   }
 
   /** Queues a program. `after` is the position of an earlier program of its client with some of the same keys. */
@@ -136,7 +123,7 @@ export class Executor {
   #beginTick(): TickBatch {
     const { leads, world } = this.around.quorum;
     leads.look();
-    this.#tick = { batch: new Batch(this.around, true), jobs: [], hasPrograms: false };
+    this.#tick = { batch: new Batch(this.around, 'tick'), jobs: [], hasPrograms: false };
     if (!this.#isCommitDue) world.timers.endOfTurn(this.#endTick);
     this.#isCommitDue = true;
     return this.#tick;
@@ -180,28 +167,6 @@ export class Executor {
       }
     };
     new Commit(batch, jobs, done).start();
-  }
-
-  #runNext(name: string, queue: KeyQueue): void {
-    queue.running = queue.waiting.splice(0, KEY_JOBS_MAX);
-    if (queue.running.length === 0) return void this.#keyQueues.delete(name);
-    this.#keyQueues.set(name, queue);
-    let isOver = false;
-    const next = (): void => {
-      if (!isOver) this.#runNext(name, queue);
-      isOver = true;
-    };
-    void new BatchRunner(this.around, next).run(queue.running).then(next);
-  }
-
-  /** The key has been locked for long. Forwarded jobs must not wait until their origins time out. */
-  #turnAway(name: string): void {
-    const { running = [], waiting = [] } = this.#keyQueues.get(name) ?? {};
-    for (const job of [...running, ...waiting]) {
-      if (job.notAfterUs === NEVER_US) continue;
-      if (job.state === 'run') job.takesLong();
-      else job.end(KEY_BUSY);
-    }
   }
 
   #groupFor({ isStrict, keys }: ProgramJob): ProgramGroup {

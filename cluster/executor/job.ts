@@ -1,6 +1,7 @@
 /** A job is what runs as one step: an update, commands on one key, an `EXEC` or a script. */
 
 import type { Failure } from '../failure.js';
+import type { TrackedRequest } from '../quorum/batches/receipts.js';
 import type { Address } from '../ring/address.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
 import type { WantedKey } from './locked-key.js';
@@ -21,6 +22,8 @@ export abstract class Job {
   /** The keys to lock first, with those that earlier runs have missed. */
   keys = NO_KEYS;
   client: JobClient | undefined;
+  /** Set if another node has forwarded it, and may ask for its outcome. */
+  request: TrackedRequest | undefined;
   /** Whether it may use undeclared keys. It then runs after all earlier such jobs of its client. */
   mayNeedMore = false;
   /** It must not start after this time on the monotonic clock, because its origin may have sent it elsewhere. */
@@ -32,6 +35,11 @@ export abstract class Job {
   runs = 0;
   misses = 0;
   retries = 0;
+
+  /** How many commands of a single-key job there are. */
+  get commandCount(): number {
+    return 1;
+  }
 
   /** Must call `tx.end()`, at once or after a pause. It may be rolled back and run again; only the last run counts. */
   abstract run(tx: Tx): void;
@@ -47,6 +55,7 @@ export abstract class Job {
   end(failure: Failure | undefined): void {
     if (this.state === 'ended') return;
     this.state = 'ended';
+    this.request?.end();
     this.ended(failure);
   }
 

@@ -37,11 +37,15 @@ export class UpdateJob<T> extends Job {
     tx.end();
   }
 
-  protected ended(ended: Failure | undefined): void {
-    const failure = ended ?? this.#refusal;
+  /** Passes the result of the latest run to `done`. */
+  report<S>(state: S, done: ModifyDone<S>, failure = this.#refusal): void {
     const outcome = this.#outcome;
-    if (failure !== undefined || outcome === undefined) this.done(this.given, failure, false, undefined, undefined);
-    else this.done(this.given, undefined, outcome.applied, outcome.previous, this.#object);
+    if (failure !== undefined || outcome === undefined) done(state, failure, false, undefined, undefined);
+    else done(state, undefined, outcome.applied, outcome.previous, this.#object);
+  }
+
+  protected ended(failure: Failure | undefined): void {
+    this.report(this.given, this.done, failure);
   }
 }
 
@@ -58,7 +62,8 @@ const NO_ANSWERS: readonly Buffer[] = [];
 export class CommandsJob extends Job {
   /** Is called at most once, if the answers will take long. */
   onSlow: (() => void) | undefined;
-  #answers: Buffer[] = [];
+  /** Of the latest run. */
+  answers: Buffer[] = [];
   #slot: Slot | undefined;
 
   constructor(
@@ -70,14 +75,18 @@ export class CommandsJob extends Job {
   }
 
   run(tx: Tx): void {
-    if (this.#answers.length > 0) this.#answers = [];
+    if (this.answers.length > 0) this.answers = [];
     this.#goOn(tx);
   }
 
+  override get commandCount(): number {
+    return this.requests.length;
+  }
+
   #goOn(tx: Tx): void {
-    while (this.#answers.length < this.requests.length && !tx.isStuck) {
-      const answer = tx.execute(this.address, this.requests[this.#answers.length]);
-      if (Buffer.isBuffer(answer)) this.#answers.push(answer);
+    while (this.answers.length < this.requests.length && !tx.isStuck) {
+      const answer = tx.execute(this.address, this.requests[this.answers.length]);
+      if (Buffer.isBuffer(answer)) this.answers.push(answer);
       else if (answer !== undefined && !this.#finishes(tx, answer)) return;
     }
     this.#slot = tx.lastSlot;
@@ -87,7 +96,7 @@ export class CommandsJob extends Job {
   /** Runs one step of a command. False: it has paused. */
   #finishes(tx: Tx, work: Work<Buffer | undefined>): boolean {
     const { done, value } = work.next();
-    if (done === true && value !== undefined) this.#answers.push(value);
+    if (done === true && value !== undefined) this.answers.push(value);
     if (done === true || !tx.runsAlone()) return true;
     tx.afterPause(() => this.#finishes(tx, work) && this.#goOn(tx));
     return false;
@@ -101,7 +110,7 @@ export class CommandsJob extends Job {
   }
 
   protected ended(failure: Failure | undefined): void {
-    if (failure === undefined) this.done(undefined, this.#answers, this.#slot?.object ?? undefined);
+    if (failure === undefined) this.done(undefined, this.answers, this.#slot?.object ?? undefined);
     else this.done(failure, NO_ANSWERS, undefined);
   }
 }

@@ -3,6 +3,8 @@ import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 /** Maximum jobs per batch of single-key jobs, and per batch of programs. */
 export const KEY_JOBS_MAX = 256;
 export const PROGRAM_JOBS_MAX = 128;
+/** A batch that single-key jobs share takes no further key once it has this many writes. */
+export const SHARED_WRITES_MAX = 512;
 /** A batch starts no further job after this time. It commits, and other requests run. */
 export const BATCH_MS_MAX = 20;
 /** The batch of the running tick takes no job once it has this many writes, and no command with more arguments. */

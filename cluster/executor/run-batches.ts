@@ -11,6 +11,7 @@ import type { Address } from '../ring/address.js';
 import type { BatchDependencies } from './batch.js';
 import { Batch, LOCKS_TAKEN } from './batch.js';
 import { Commit } from './commit.js';
+import { NOT_ACCEPTED } from './commit-checks.js';
 import type { Job } from './job.js';
 import { byClientAndKeys, byKeys } from './job-groups.js';
 import { ProgramJob } from './jobs.js';
@@ -96,9 +97,25 @@ export class BatchRunner {
       await first.runUnlocked();
       return this.#end(jobs, undefined);
     }
+    const mayCheck = wanted.length > 0 && this.around.batches.isOn() && jobs.every(({ retries }) => retries === 0);
+    const kind = mayCheck && wanted.every(({ address }) => isLeader(quorum, address)) ? 'checked' : undefined;
+    if (kind === 'checked') {
+      const batch = new Batch(this.around, kind);
+      if (wanted.every(({ address }) => batch.lockNow(address))) return this.#runLocked(batch, jobs);
+      batch.abort();
+    }
+    return this.#lockAndRun(jobs, wanted, kind);
+  }
+
+  async #lockAndRun(
+    jobs: readonly Job[],
+    wanted: readonly WantedKey[],
+    kind: 'checked' | undefined,
+  ): Promise<readonly Job[]> {
+    const { quorum } = this.around;
     const needed = eachOnce(jobs.flatMap(({ keys }) => keys.filter(({ isGuess }) => isGuess !== true)));
     if (jobs.length > 1 || needed.length < wanted.length || !this.#haveOneLeader(wanted)) {
-      const batch = new Batch(this.around);
+      const batch = new Batch(this.around, kind);
       const failure = await within(quorum.world.timers, TRY_LOCK_MS_MAX, batch.lock(wanted, 'try'));
       if (failure === undefined) return this.#runLocked(batch, jobs);
       batch.abort();
@@ -107,7 +124,7 @@ export class BatchRunner {
       if (groups.length > 1) return Promise.all(groups.map((group) => this.#apart(group))).then(() => []);
     }
     // Guessed keys are left out: whoever holds the declared ones may need them.
-    const batch = new Batch(this.around);
+    const batch = new Batch(this.around, kind);
     const failure = await batch.lock(needed, 'wait', LOCK_WAIT_MS_MAX);
     if (failure === undefined) return this.#runLocked(batch, jobs);
     batch.abort();
@@ -142,8 +159,14 @@ export class BatchRunner {
 
   /** Nothing was written. */
   async #fail(jobs: readonly Job[], failure: Failure): Promise<readonly Job[]> {
-    if (hasReason(failure, LEADER_GONE) || failure === KEEPS_CHANGING || failure === LOCKS_TAKEN) {
-      await sleep(this.around.quorum.world.timers, failure === KEEPS_CHANGING ? AGREE_PAUSE_MS : RETRY_MS);
+    if (
+      hasReason(failure, LEADER_GONE) ||
+      failure === KEEPS_CHANGING ||
+      failure === LOCKS_TAKEN ||
+      failure === NOT_ACCEPTED
+    ) {
+      if (failure !== NOT_ACCEPTED || jobs[0].retries > 0)
+        await sleep(this.around.quorum.world.timers, failure === KEEPS_CHANGING ? AGREE_PAUSE_MS : RETRY_MS);
       const exhausted = jobs.filter((job) => ++job.retries > RETRIES_MAX);
       this.#end(exhausted, failure === KEEPS_CHANGING ? failure : LEADER_GONE);
       return jobs;

@@ -24,6 +24,7 @@ import { newestKind, siblingCount } from '../version/encoded.js';
 import { LARGE } from '../version/kinds.js';
 import type { Dot, VersionVector } from '../version/object.js';
 import type { Peer } from '../wire/peer.js';
+import { ENCODED_AT_ONCE_MAX } from './limits.js';
 import type { LockedKey } from './locked-key.js';
 
 export class Slot implements KeyContext, LargeKey {
@@ -104,6 +105,14 @@ export class Slot implements KeyContext, LargeKey {
   /** The clock of the element rows. Complete once they are counted. */
   get rowClock(): VersionVector {
     return this.leaderRows?.clock() ?? this.quorum.replica.elements.clock(this.address);
+  }
+
+  /** Whether its collection must grow, or has too many changes to encode at once. */
+  commitsSlowly(oneRowElementsMax: number): boolean {
+    const { manyRows, oneRow } = this;
+    if (oneRow !== undefined)
+      return oneRow.deferred !== undefined || (oneRow.isChanged && oneRow.size > oneRowElementsMax);
+    return manyRows !== undefined && manyRows.log.length > ENCODED_AT_ONCE_MAX && this.isManyRows;
   }
 
   nextDot(): Dot {

@@ -4,6 +4,7 @@ import { type Durability, STORED } from '../memory/waiters.js';
 import type { Placement } from '../placement/placement.js';
 import type { Address } from '../ring/address.js';
 import { highestCounter, type Written } from '../version/encoded.js';
+import { rowGroupOf } from '../version/row-group.js';
 import type { WriteDependencies } from './dependencies.js';
 import { durabilityPlan } from './durability.js';
 import { ofPart } from './outcome.js';
@@ -65,11 +66,7 @@ export function storeAlone(
   done: (failure: Failure | undefined) => void,
 ): boolean {
   identity.noteCounter(hybridClock.last);
-  const group = { addresses: new Array<Address>(rows.length), objects: new Array<Buffer>(rows.length), isWhole };
-  for (let at = 0; at < rows.length; at++) {
-    group.addresses[at] = rows[at].address;
-    group.objects[at] = rows[at].object;
-  }
+  const group = rowGroupOf(rows, isWhole);
   const startedUs = world.clock.monotonicUs();
   const ended = (failure: Failure | undefined): void => {
     writes.isAnswered(age);

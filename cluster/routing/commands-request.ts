@@ -7,6 +7,7 @@ import type { CommandDone } from '../executor/keys.js';
 import { hasReason, KEY_BUSY } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { noQuorum } from '../quorum/key-placement.js';
+import { mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import type { Operate } from '../updates/operation.js';
 import { readable } from '../wire/byte-fields.js';
@@ -98,7 +99,10 @@ export class CommandsRequest extends LeaderRequest {
     const bytes = await fetchAnswers(where, leader, this.node.quorum);
     const reply =
       bytes && (isWholeReply ? readable(() => decodeReply(bytes)) : { failure: undefined, previous: bytes });
-    this.ended(reply ?? bareReply(ANSWER_LOST));
+    if (reply === undefined || (reply.failure && mayHaveWritten(reply.failure)))
+      return this.recover(() => this.ended(reply ?? bareReply(ANSWER_LOST)));
+    this.closeTicket();
+    this.ended(reply);
   }
 
   /** Reads do not share the fate of a failed write. They are sent again. */

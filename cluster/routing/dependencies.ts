@@ -1,8 +1,10 @@
 import type { Executor } from '../executor/executor.js';
 import type { LockTable } from '../executor/lock-table.js';
+import type { Receipts } from '../quorum/batches/receipts.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { Lateness } from '../wire/forward-stamp.js';
 import type { LongAnswers } from './long-answers.js';
+import type { OpenRequests } from './open-requests.js';
 
 /** Times and identity for the requests that nodes forward to each other. */
 export interface Forwarding {
@@ -20,4 +22,6 @@ export interface RoutingDependencies {
   readonly table: LockTable;
   readonly forwarding: Forwarding;
   readonly longAnswers: LongAnswers;
+  readonly receipts: Receipts;
+  readonly openRequests: OpenRequests;
 }

@@ -11,12 +11,14 @@
  *   reply:    code u8 (0: it went well) | fields
  *   a change that runs again: AGAIN is added to its kind
  *   a change that says what the asking node has seen: SEEN is added to its kind, and these bytes come first
+ *   a change with a ticket: TRACKED is added to its kind, and id u64 | confirmed u64 come first
  *   the last field of a put or a change is asked u64
  *   key, bytes: length u32, then that many bytes;  optional bytes: u8 0, or u8 1 and bytes
  * ```
  */
 
 import type { Failure } from '../failure.js';
+import type { Ticket } from '../quorum/batches/receipts.js';
 import type { Address } from '../ring/address.js';
 import { type Change, kindOf, kindWithCode } from '../updates/change.js';
 import { readContext, writeContext } from '../updates/context-field.js';
@@ -24,7 +26,7 @@ import { flagsOf, kindIn, type ObjectBytes, valueFault } from '../version/codec.
 import { objectAlone, type Written } from '../version/encoded.js';
 import type { VersionVector } from '../version/object.js';
 import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
-import { type Codec, decode, encode, FLAG, oneOf, U16, UTF8 } from '../wire/codecs.js';
+import { type Codec, decode, FLAG, oneOf, U16, UTF8 } from '../wire/codecs.js';
 import { keyFault } from '../wire/limits.js';
 import { checked, readAddress, writeAddress } from '../wire/row-fields.js';
 
@@ -49,6 +51,8 @@ export interface Modification extends Accepted {
   readonly change: Change;
   /** Whether another node was asked before, and may have run it. */
   readonly again: boolean;
+  /** Set if the origin may ask for its outcome. */
+  readonly ticket?: Ticket | undefined;
 }
 
 /** The result. `object` is there if the operation succeeded and the key holds something. */
@@ -77,6 +81,7 @@ const KIND_PUT = 0x42;
 const AGAIN = 0x80;
 const APPLIED_AND_WRITTEN = 2;
 const SEEN = 0x20;
+const TRACKED = 0x10;
 
 // Append-only.
 export const FAILURE: Codec<Failure> = oneOf('code', {
@@ -114,6 +119,7 @@ function writeRequest(writer: FieldWriter, request: ForwardedRequest, partitionC
     writeContext(writer, context);
     writer.u8(flagsOf(written)).u64(written.expiryMs).bytes(written.value);
   } else {
+    if (request.ticket !== undefined) writer.u64(request.ticket.id).u64(request.ticket.confirmed);
     kindOf(request.change).encode(writer, request.change, request.again);
   }
   writer.u64(request.asked);
@@ -127,7 +133,7 @@ export function changeBytes(change: Change): number {
 function kindByte(request: ForwardedRequest): number {
   if (request.kind === 'get') return KIND_GET;
   if (request.kind === 'put') return KIND_PUT;
-  return kindOf(request.change).code + (request.again ? AGAIN : 0);
+  return kindOf(request.change).code + (request.again ? AGAIN : 0) + (request.ticket === undefined ? 0 : TRACKED);
 }
 
 /**
@@ -168,10 +174,14 @@ function readOperation(reader: FieldReader, kind: number, address: Address): For
     return { kind: 'put', address, context: readContext(reader), written: decodeWritten(reader), asked: reader.u64() };
   }
   const again = (kind & AGAIN) !== 0;
-  // Nodes of protocol 11 say what they hold, to spare the leader a read. This leader always reads.
+  // Nodes of protocol 11 say what they hold, to spare the leader a read. This leader ignores that.
   if ((kind & SEEN) !== 0) reader.bytes();
-  const change = kindWithCode(kind & ~AGAIN & ~SEEN).decode(reader, again);
-  return { kind: 'modify', address, change, asked: reader.u64(), again };
+  const ticket = (kind & TRACKED) === 0 ? undefined : { id: reader.u64(), confirmed: reader.u64() };
+  const change = kindWithCode(kind & ~AGAIN & ~SEEN & ~TRACKED).decode(reader, again);
+  const asked = reader.u64();
+  return ticket
+    ? { kind: 'modify', address, change, asked, again, ticket }
+    : { kind: 'modify', address, change, asked, again };
 }
 
 function decodeWritten(reader: FieldReader): Written {
@@ -187,13 +197,23 @@ function decodeWritten(reader: FieldReader): Written {
 
 /** `memory`: as for `FieldWriter`. */
 export function encodeReply(reply: ForwardedReply, memory?: Buffer): Buffer {
-  const { failure, object } = reply;
-  if (failure !== undefined) return encode(FAILURE, failure);
-  const writer = new FieldWriter(memory)
-    .u8(0)
-    .u8(reply.applied ? (reply.isWritten === true ? APPLIED_AND_WRITTEN : 1) : 0)
-    .optionalBytes(reply.previous);
-  return writer.optionalBytes(object && objectAlone(object)).finish();
+  const writer = new FieldWriter(memory);
+  writeReply(writer, reply);
+  return writer.finish();
+}
+
+export function writeReply(
+  writer: FieldWriter,
+  { failure, applied, isWritten, previous, object }: ForwardedReply,
+): void {
+  const effect = applied ? (isWritten === true ? APPLIED_AND_WRITTEN : 1) : 0;
+  if (failure !== undefined) FAILURE.write(writer, failure);
+  else
+    writer
+      .u8(0)
+      .u8(effect)
+      .optionalBytes(previous)
+      .optionalBytes(object && objectAlone(object));
 }
 
 /** Reads a reply, which has slices of `body`. Throws `MalformedFields`. */

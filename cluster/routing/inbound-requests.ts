@@ -97,7 +97,7 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
     } else if (node.strict.covers(address)) answer(bareReply(IS_STRICT));
     else if (kind === 'modify' ? isLeader(quorum, address) : acceptsForwarded(quorum, address)) {
       quorum.counters.forwarded_here++;
-      if (kind === 'modify') runAtLeader(node, request, answer, notAfterUs);
+      if (kind === 'modify') runAtLeader(node, request, answer, notAfterUs, from.peerId);
       else coordinate(node, request, answer, notAfterUs);
     } else {
       // The two nodes disagree about the ring or about who is reachable, and the sender tries again.

@@ -5,12 +5,15 @@
  *   sent to the leader
  *      ├─ answered ───────────────────────────────────────────> done
  *      ├─ declined, or too late: nothing was done ────────────> the leader again, whoever that is by then
- *      └─ link lost, or timeout: the leader may have run it ──> the next leader, marked `again`; three runs at most
+ *      └─ link lost, or timeout: ask for the outcome
+ *            ├─ committed, or not run ────────────────────────> as answered, or as declined
+ *            └─ unknown ──────────────────────────────────────> the next leader, marked `again`; three runs at most
  * ```
  *
  * A repeated update finds out whether it has taken effect: see `applyAgain`.
  */
 
+import type { CallFault } from '../background/peer-calls.js';
 import { OBJECT_ANSWERED_MAX } from '../executor/limits.js';
 import { hasReason, KEY_BUSY, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
@@ -18,7 +21,7 @@ import { BUFFER } from '../memory/waiters.js';
 import { isReachable } from '../placement/target.js';
 import { refusesTime } from '../quorum/impossible-time.js';
 import { isLeader, isPrimary, leaderOf, unreachableQuorum } from '../quorum/key-placement.js';
-import { lacksRoom } from '../quorum/outcome.js';
+import { lacksRoom, mayHaveWritten } from '../quorum/outcome.js';
 import { DISK_FULL } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
 import type { Change } from '../updates/change.js';
@@ -29,6 +32,8 @@ import { isCommand } from './command-list.js';
 import type { RoutingDependencies } from './dependencies.js';
 import { bareReply, changeBytes, type ForwardedReply, type Modification } from './forwarded.js';
 import { HOPELESS_MS, LEADER_CHECK_MS, LEADER_WAIT_MS_MAX, RESEND_MS, RESEND_MS_MAX } from './limits.js';
+import { areElsewhere } from './long-answers.js';
+import type { OpenTicket } from './open-requests.js';
 import { RoutedRequest } from './routed-request.js';
 import { runAtLeader } from './serve.js';
 
@@ -44,6 +49,8 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
   abstract readonly change: Change;
   /** 0 until it is first sent. */
   asked = 0;
+  /** Of the transmission that is in flight. */
+  ticket: OpenTicket | undefined;
   protected readonly carrier: Carrier;
   protected repliedBy: Peer | undefined;
   /** Since when it has looked for a leader that takes it (monotonic). */
@@ -54,6 +61,34 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
   constructor(carrier: Carrier, address: Address) {
     super(carrier.node, address);
     this.carrier = carrier;
+  }
+
+  /** To be called before it is sent. */
+  track(leader: Peer, sentUs: number): void {
+    if (!this.again && !this.onlyReads) this.ticket = this.node.openRequests.open(leader, this.address, sentUs);
+  }
+
+  protected closeTicket(): void {
+    if (this.ticket !== undefined) this.ticket.isClosed = true;
+    this.ticket = undefined;
+  }
+
+  /** Finds out the outcome of the last transmission. Calls `unknown` if that is not possible. */
+  protected recover(unknown: () => void): void {
+    const { ticket } = this;
+    this.ticket = undefined;
+    if (ticket === undefined) unknown();
+    else
+      void this.node.openRequests.outcomeOf(ticket).then((outcome) => {
+        if (outcome === 'unknown') unknown();
+        else if (outcome === 'not run') this.declined();
+        else this.forwardReplied(ticket.leader, outcome);
+      });
+  }
+
+  override failed(peer: Peer, reason: CallFault): void {
+    if (reason === 'refused') this.declined();
+    else this.recover(() => super.failed(peer, reason));
   }
 
   start(): void {
@@ -111,10 +146,16 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     const isUsable = object !== undefined && !refusesTime(quorum, highestCounter(object), 'a forwarded change');
     // W other replicas may have the object before this one, and the client's next plain put must replace it.
     if (isUsable && isPrimary(quorum, this.address)) quorum.replica.merge(this.address, object, BUFFER, IGNORE_RESULT);
-    this.answered(reply, false);
+    if (reply.failure !== undefined && mayHaveWritten(reply.failure)) this.recover(() => this.answered(reply, false));
+    else {
+      // Answers that have to be fetched can still be lost.
+      if (reply.previous === undefined || !isCommand(this.change) || !areElsewhere(reply.previous)) this.closeTicket();
+      this.answered(reply, false);
+    }
   }
 
   protected declined(): void {
+    this.closeTicket();
     this.#later(LEADER_WAIT_MS_MAX);
   }
 

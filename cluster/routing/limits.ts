@@ -27,6 +27,8 @@ export const HOPELESS_MS = 100;
 /** A request for a busy key is sent again after this pause, for at most this long. */
 export const RESEND_MS = 100;
 export const RESEND_MS_MAX = 60_000;
+/** How long an origin waits for a reachable node to report the outcome of a request. */
+export const OUTCOME_MS_MAX = 15_000;
 /** A slow reply is first asked for after this time, then after twice as long each time, up to `RESEND_MS`. */
 export const POLL_MS_MIN = 2;
 

@@ -77,6 +77,7 @@ export class RequestBatcher implements Carrier {
       this.#frames.push(frame);
       this.#planFlush();
     }
+    request.track(leader, frame.sentUs);
     appendRequest(frame.writer, request, routes.partitionCount);
     frame.requests.push(request);
     request.sentUs = frame.sentUs;
@@ -85,6 +86,8 @@ export class RequestBatcher implements Carrier {
   #sendAlone(request: LeaderRequest, leader: Peer, via: Peer | undefined): void {
     const { routes, world } = this.node.quorum;
     request.sentUs = world.clock.monotonicUs();
+    // The leader would take the relay for the origin.
+    if (via === undefined) request.track(leader, request.sentUs);
     const body = encodeRequest(request, routes.partitionCount, this.#stamp(request.sentUs));
     if (via === undefined) {
       leader.forward(request, body);

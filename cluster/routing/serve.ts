@@ -1,24 +1,28 @@
 /** HOT PATH. Runs a request at this node: a get or a put as its coordinator, an update or commands as a job at the key's leader. */
 
-import type { Job } from '../executor/job.js';
 import { CommandsJob, UpdateJob } from '../executor/jobs.js';
+import type { ModifyDone } from '../executor/keys.js';
 import { OBJECT_ANSWERED_MAX } from '../executor/limits.js';
 import { KEY_BUSY, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { roleAt } from '../placement/placement.js';
 import { firstReachable } from '../placement/target.js';
+import { RECEIPT_REPLY_BYTES_MAX } from '../quorum/batches/limits.js';
+import type { TrackedRequest } from '../quorum/batches/receipts.js';
 import type { PlacementDependencies } from '../quorum/dependencies.js';
 import { GetOperation } from '../quorum/get.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { replicate } from '../quorum/replicate.js';
 import type { Address } from '../ring/address.js';
+import type { NodeId } from '../ring/ring.js';
 import type { ObjectBytes } from '../version/codec.js';
 import { newestKind } from '../version/encoded.js';
 import { LARGE } from '../version/kinds.js';
+import type { FieldWriter } from '../wire/byte-fields.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
 import { commandsOf, encodeAnswers } from './command-list.js';
 import type { RoutingDependencies } from './dependencies.js';
-import { bareReply, type ForwardedReply, type GetOrPut, type Modification } from './forwarded.js';
+import { bareReply, type ForwardedReply, type GetOrPut, type Modification, writeReply } from './forwarded.js';
 import { ANSWERS_MEMORY_BYTES } from './limits.js';
 import { NO_ROOM_FOR_ANSWERS } from './long-answers.js';
 
@@ -47,23 +51,60 @@ export function coordinate(node: RoutingDependencies, request: GetOrPut, answer:
   );
 }
 
-/** `notAfterUs` is given for the request of another node. */
+/** `notAfterUs` and `origin` are given for the request of another node. */
 export function runAtLeader(
   node: RoutingDependencies,
   request: Modification,
   answer: Answer,
   notAfterUs = NEVER_US,
+  origin?: NodeId,
 ): void {
-  const { address, again, asked, change } = request;
+  const { address, again, asked, change, ticket } = request;
   node.quorum.hybridClock.observe(asked);
   // Commands that may have run already are answered like any operation whose outcome is unknown.
   const commands = again ? undefined : commandsOf(change);
   const job = commands === undefined ? updateJob(request, answer) : commandsJob(node, address, commands, answer);
   job.notAfterUs = notAfterUs;
-  node.executor.submit(job, address);
+  if (ticket !== undefined && origin !== undefined)
+    job.request = new TrackedJob(node, job, origin, ticket.id, ticket.confirmed);
+  if (job.request === undefined || node.receipts.begin(job.request)) node.executor.submit(job, address);
+  else job.end(NOT_LEADER);
 }
 
-function updateJob({ address, again, asked, change }: Modification, answer: Answer): Job {
+class TrackedJob implements TrackedRequest {
+  constructor(
+    private readonly node: RoutingDependencies,
+    private readonly job: UpdateJob<Answer> | CommandsJob,
+    readonly origin: NodeId,
+    readonly id: number,
+    readonly confirmed: number,
+  ) {}
+
+  writeReply(to: FieldWriter): void {
+    const { job, node } = this;
+    if (job instanceof UpdateJob) job.report(to, writeReceipt);
+    else if (job.answers.reduce((sum, { length }) => sum + length, 0) <= RECEIPT_REPLY_BYTES_MAX) {
+      writeReceipt(
+        to,
+        undefined,
+        false,
+        encodeAnswers(node.quorum.hybridClock.last, job.answers, ANSWERS_MEMORY),
+        undefined,
+      );
+    }
+  }
+
+  end(): void {
+    this.node.receipts.end(this);
+  }
+}
+
+const writeReceipt: ModifyDone<FieldWriter> = (to, failure, applied, previous, object) => {
+  if ((previous?.length ?? 0) + (object?.length ?? 0) <= RECEIPT_REPLY_BYTES_MAX)
+    writeReply(to, { failure, applied, previous, object });
+};
+
+function updateJob({ address, again, asked, change }: Modification, answer: Answer): UpdateJob<Answer> {
   const job = new UpdateJob(address, change, answer, (reply, failure, applied, previous, object) =>
     reply({ failure, applied, previous, object, isWritten: true }),
   );
@@ -76,7 +117,7 @@ function commandsJob(
   address: Address,
   commands: readonly Buffer[],
   answer: Answer,
-): Job {
+): CommandsJob {
   let reply = answer;
   const job = new CommandsJob(address, commands, (failure, answers, object) => {
     // A request can no longer be declined once its origin waits for a slow reply.

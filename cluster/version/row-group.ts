@@ -7,3 +7,15 @@ export interface RowGroup {
   /** Whether a store must get all of them or none. Otherwise only memory does. */
   readonly isWhole: boolean;
 }
+
+export function rowGroupOf(
+  rows: readonly { readonly address: Address; readonly object: Buffer }[],
+  isWhole: boolean,
+): RowGroup {
+  const group = { addresses: new Array<Address>(rows.length), objects: new Array<Buffer>(rows.length), isWhole };
+  for (let at = 0; at < rows.length; at++) {
+    group.addresses[at] = rows[at].address;
+    group.objects[at] = rows[at].object;
+  }
+  return group;
+}

@@ -1,3 +1,4 @@
+import { partOf, textOf } from '../short-bytes.js';
 import { readU16, readU32, readU64, writeU32, writeU64 } from '../version/words.js';
 import { writeKey } from './messages.js';
 
@@ -19,6 +20,12 @@ export class FieldWriter {
   /** Has the u32 before `at` say how many bytes were written since. */
   lengthBefore(at: number): void {
     writeU32(this.#bytes, at - 4, this.#length - at);
+  }
+
+  /** Discards all but the first `length` bytes. */
+  truncate(length: number): this {
+    this.#length = length;
+    return this;
   }
 
   u8(value: number): this {
@@ -86,7 +93,7 @@ export class FieldWriter {
   }
 
   finish(): Buffer {
-    return this.#bytes.subarray(0, this.#length);
+    return partOf(this.#bytes, 0, this.#length);
   }
 
   #reserve(count: number): void {
@@ -136,7 +143,7 @@ export class FieldReader {
   bytes(): Buffer {
     const length = this.u32();
     const start = this.#take(length);
-    return this.#bytes.subarray(start, start + length);
+    return partOf(this.#bytes, start, start + length);
   }
 
   /** As `bytes`, for what has fields itself. */
@@ -160,7 +167,7 @@ export class FieldReader {
   text(): string {
     const length = this.u32();
     const start = this.#take(length);
-    return this.#bytes.toString('latin1', start, start + length);
+    return textOf(this.#bytes, start, start + length);
   }
 
   optionalBytes(): Buffer | undefined {

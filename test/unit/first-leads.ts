@@ -16,6 +16,16 @@ export class FirstLeads implements KnowsLeads {
   /** These are out. */
   readonly out = new Set<NodeId>();
 
+  readonly lastIn = 1;
+
+  isInEpoch(): boolean {
+    return !this.#isOut;
+  }
+
+  hasEnded(id: NodeId): boolean {
+    return this.out.has(id);
+  }
+
   isOut(id: NodeId): boolean {
     return this.out.has(id);
   }

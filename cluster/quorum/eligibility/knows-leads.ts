@@ -27,6 +27,12 @@ export interface KnowsLeads {
   noteProgram(keys: readonly ProgramKey[]): void;
   /** HOT PATH. Whether that node is known to be ineligible. */
   isOut(id: NodeId): boolean;
+  /** This node's epoch: the number of its latest period of eligibility. */
+  readonly lastIn: number;
+  /** Whether this node is still eligible in that epoch. */
+  isInEpoch(epoch: number): boolean;
+  /** HOT PATH. Whether that epoch of another node is known to have ended. */
+  hasEnded(id: NodeId, epoch: number): boolean;
   /** HOT PATH. Whether this node leads the key, and all reachable nodes know it. */
   leads(placement: Placement, address: Address): boolean;
   /** Calls one of the waiter's methods, at once or when the other nodes have confirmed who leads its key. */

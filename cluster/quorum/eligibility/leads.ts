@@ -208,6 +208,15 @@ export class Leads implements KnowsLeads {
     return this.#standings.isOut(id);
   }
 
+  isInEpoch(epoch: number): boolean {
+    return !this.hasEnded(this.around.self, epoch);
+  }
+
+  hasEnded(id: NodeId, epoch: number): boolean {
+    const { in: last, out } = this.#standings.of(id);
+    return last > epoch || out >= epoch;
+  }
+
   leads(placement: Placement, address: Address): boolean {
     if (placement.ledAt === this.#stamp) return this.#claims.isEmpty || this.#isLead(placement, address);
     if (!this.#isLead(placement, address) || !this.#areTold()) return false;

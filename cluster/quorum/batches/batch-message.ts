@@ -1,0 +1,127 @@
+/** HOT PATH. The body of `QUERY_KIND.batch`, and its response. `wire/PROTOCOL.md` specifies the bytes. */
+
+import { BUFFER, type Durability, FSYNC, LOG } from '../../memory/waiters.js';
+import type { Address } from '../../ring/address.js';
+import type { NodeId } from '../../ring/ring.js';
+import { partOf } from '../../short-bytes.js';
+import type { ObjectBytes } from '../../version/codec.js';
+import { siblingsOffset } from '../../version/encoded.js';
+import { FieldReader, FieldWriter, MalformedFields, readEach } from '../../wire/byte-fields.js';
+import { BYTES, enumOf, fieldsOf, listOf, NODE_ID, U64 } from '../../wire/codecs.js';
+import { keyFault } from '../../wire/limits.js';
+import { QUERY_KIND } from '../../wire/queries.js';
+import { OBJECT, readAddress, writeAddress } from '../../wire/row-fields.js';
+import type { FinalRow } from '../write-all.js';
+
+/** A key that a batch has read without a quorum, and has not written. */
+export interface ReadKey {
+  readonly address: Address;
+  /** On the wire only its start, up to the end of the clock. */
+  readonly object: ObjectBytes | null;
+}
+
+/** The replies to the requests of one origin. */
+export interface ReceiptList {
+  readonly origin: NodeId;
+  /** The origin needs no receipt with a lower id any more. */
+  readonly confirmed: number;
+  readonly firstId: number;
+  readonly lastId: number;
+  /** For each request: `id u64 | length u32 | reply`. An empty reply was too long. */
+  readonly bytes: Buffer;
+}
+
+export interface BatchContent {
+  readonly rows: readonly FinalRow[];
+  readonly reads: readonly ReadKey[];
+  /** Without rows they only announce that these requests may take effect through ordinary puts. */
+  readonly receipts: readonly ReceiptList[];
+  /** Whether a replica must refuse it if that holds a version of one of its keys that the leader has not seen. */
+  readonly isChecked: boolean;
+  /** `whole`: a crash must leave all rows or none. `bulk`: they may bypass the journal. */
+  readonly storage: 'whole' | 'separable' | 'bulk';
+}
+
+export const EMPTY_BATCH: BatchContent = { rows: [], reads: [], receipts: [], isChecked: false, storage: 'whole' };
+
+export interface BatchMessage extends BatchContent {
+  readonly id: number;
+  /** The number of the leader's present period of eligibility. */
+  readonly epoch: number;
+  readonly durability: Durability;
+  /** Earlier batches of this leader that W replicas have. */
+  readonly committed: readonly number[];
+}
+
+/**
+ * The response is an index of this list. After the first two the replica has accepted the batch, and will complete it if the leader does not.
+ * After the others it has kept nothing.
+ */
+export const VERDICTS = ['stored', 'store failed', 'stale', 'ineligible', 'fenced', 'declined'] as const;
+export type BatchVerdict = (typeof VERDICTS)[number];
+
+const IDS = listOf(U64);
+const DURABILITY = enumOf<Durability>([BUFFER, LOG, FSYNC]);
+const STORAGE = enumOf(['whole', 'separable', 'bulk']);
+const RECEIPTS = listOf(
+  fieldsOf<ReceiptList>({ origin: NODE_ID, confirmed: U64, firstId: U64, lastId: U64, bytes: BYTES }),
+);
+const MEMORY = Buffer.allocUnsafeSlow(256 * 1024);
+
+/** Encodes a batch once for all replicas. The result adds each one's `committed`; its bytes are valid until the next call of either. */
+export function batchEncoder(
+  { rows, reads, receipts, isChecked, storage }: BatchContent,
+  id: number,
+  epoch: number,
+  durability: Durability,
+  partitionCount: number,
+): (committed: readonly number[]) => Buffer {
+  const writer = new FieldWriter(MEMORY).u8(QUERY_KIND.batch).u64(id).u64(epoch).u8(Number(isChecked));
+  DURABILITY.write(writer, durability);
+  STORAGE.write(writer, storage);
+  writer.u32(rows.length);
+  for (const { address, object } of rows) writeAddress(writer, address, partitionCount).bytes(object);
+  writer.u32(reads.length);
+  for (const { address, object } of reads) {
+    writeAddress(writer, address, partitionCount).optionalBytes(
+      object ? partOf(object, 0, siblingsOffset(object)) : undefined,
+    );
+  }
+  RECEIPTS.write(writer, receipts);
+  const { length } = writer;
+  return (committed) => {
+    IDS.write(writer.truncate(length), committed);
+    return writer.finish();
+  };
+}
+
+/** The result has slices of `body`. Throws `MalformedFields`. */
+export function decodeBatch(body: Buffer, partitionCount: number): BatchMessage {
+  const reader = new FieldReader(body);
+  const message = {
+    id: reader.u64(),
+    epoch: reader.u64(),
+    isChecked: reader.u8() !== 0,
+    durability: DURABILITY.read(reader),
+    storage: STORAGE.read(reader),
+    rows: readEach(reader, () => ({ address: readKey(reader, partitionCount), object: OBJECT.read(reader) })),
+    reads: readEach(reader, () => ({ address: readKey(reader, partitionCount), object: readClock(reader) })),
+    receipts: RECEIPTS.read(reader),
+    committed: IDS.read(reader),
+  };
+  reader.end();
+  return message;
+}
+
+function readKey(reader: FieldReader, partitionCount: number): Address {
+  const address = readAddress(reader, partitionCount);
+  const fault = keyFault(address.db, address.key.length);
+  if (fault !== undefined) throw new MalformedFields(fault);
+  return address;
+}
+
+function readClock(reader: FieldReader): ObjectBytes | null {
+  const start = reader.optionalBytes() ?? null;
+  if (start !== null && start.length !== siblingsOffset(start)) throw new MalformedFields('a clock is malformed');
+  return start;
+}

@@ -1,0 +1,157 @@
+/** HOT PATH. A replica's side of the commit: checks and applies the batches of leaders, and completes those that a leader has left unfinished. */
+
+import { STORED, type WriteWaiter } from '../../memory/waiters.js';
+import type { Timer } from '../../ports/timers.js';
+import { mergeTogether, whenKnown } from '../../replica/when-known.js';
+import { isElement } from '../../ring/address.js';
+import type { NodeId } from '../../ring/ring.js';
+import { copyOf } from '../../short-bytes.js';
+import { hasSeenSiblings, highestCounter } from '../../version/encoded.js';
+import { rowGroupOf } from '../../version/row-group.js';
+import { readable } from '../../wire/byte-fields.js';
+import type { AnswerQuery } from '../../wire/queries.js';
+import type { QuorumDependencies } from '../dependencies.js';
+import { refusesTime } from '../impossible-time.js';
+import { type FinalRow, writeAll } from '../write-all.js';
+import { type BatchMessage, type BatchVerdict, decodeBatch, type ReadKey, VERDICTS } from './batch-message.js';
+import { TAIL_MS_MAX } from './limits.js';
+import type { Receipts } from './receipts.js';
+
+const RESPONSES = VERDICTS.map((_, code) => Buffer.of(code));
+
+/** A batch that this replica has accepted. It keeps the rows until it knows that W replicas have them. */
+interface Tail {
+  rows: readonly FinalRow[];
+  /** This node's own epoch when it accepted the batch. */
+  readonly epoch: number;
+  isOverdue: boolean;
+  isCommitted: Promise<boolean> | undefined;
+}
+
+const COMMITTED = Promise.resolve(true);
+
+export class BatchReplica {
+  /** By leader, then by batch id. */
+  readonly #tails = new Map<NodeId, Map<number, Tail>>();
+  #timer: Timer | undefined;
+
+  constructor(
+    private readonly node: QuorumDependencies,
+    private readonly receipts: Receipts,
+  ) {}
+
+  /** Serves `QUERY_KIND.batch`. */
+  readonly answer: AnswerQuery = (leader, body, answer) => {
+    const { replica, routes } = this.node;
+    const respond = (verdict: BatchVerdict): void => answer(RESPONSES[VERDICTS.indexOf(verdict)]);
+    const batch = readable(() => decodeBatch(copyOf(body), routes.partitionCount));
+    if (batch === undefined) return respond('declined');
+    for (const id of batch.committed) this.#end(leader, id, COMMITTED);
+    for (const { address } of batch.rows) replica.ahead.expectRow(address);
+    replica.ahead.fetch();
+    // As in a quorum read, a many-row collection is represented by its header.
+    const checks = batch.isChecked ? [...batch.rows.filter(({ address }) => !isElement(address)), ...batch.reads] : [];
+    const decide = (refusal: BatchVerdict | 'unloaded' | undefined): void => {
+      if (refusal === undefined) this.#accept(leader, batch, respond);
+      else respond(refusal === 'unloaded' ? 'declined' : refusal);
+    };
+    const refusal = this.refusal(leader, batch, checks);
+    if (refusal !== 'unloaded') decide(refusal);
+    else
+      whenKnown(
+        replica,
+        checks.map(({ address }) => address),
+        () => decide(this.refusal(leader, batch, checks)),
+      );
+  };
+
+  /** Why the batch cannot be accepted now. */
+  refusal(
+    leader: NodeId,
+    { epoch, receipts, rows }: BatchMessage,
+    checks: readonly ReadKey[],
+  ): BatchVerdict | 'unloaded' | undefined {
+    const { hybridClock, leads, replica } = this.node;
+    if (leads.hasEnded(leader, epoch)) return 'ineligible';
+    if (receipts.some((list) => this.receipts.isFenced(list))) return 'fenced';
+    for (const { address, object } of checks) {
+      if (!replica.serves(address.partition)) return 'declined';
+      const held = replica.peek(address);
+      if (held === undefined) return 'unloaded';
+      if (held !== null && (object === null || !hasSeenSiblings(object, held))) return 'stale';
+    }
+    let counter = 0;
+    for (const { object } of rows) counter = Math.max(counter, highestCounter(object));
+    if ((rows.length > 0 && replica.isDiskShort) || refusesTime(this.node, counter, leader)) return 'declined';
+    hybridClock.observe(counter);
+    return undefined;
+  }
+
+  /** Writes all tails to W replicas, because their leaders may have failed. */
+  completeTails(): Promise<unknown>[] {
+    return [...this.#tails].flatMap(([leader, tails]) =>
+      Array.from(tails, ([id, tail]) => this.#complete(leader, id, tail)),
+    );
+  }
+
+  stop(): void {
+    this.#timer?.stop();
+  }
+
+  #accept(leader: NodeId, batch: BatchMessage, respond: (verdict: BatchVerdict) => void): void {
+    const { leads, replica, world } = this.node;
+    const { id, rows, receipts, durability, storage } = batch;
+    if (rows.length === 0) {
+      for (const list of receipts) this.receipts.keep(leader, list, false);
+      respond('stored');
+      return;
+    }
+    const tails = this.#tails.get(leader) ?? new Map<number, Tail>();
+    const tail = tails.get(id) ?? { rows, epoch: leads.lastIn, isOverdue: false, isCommitted: undefined };
+    this.#tails.set(leader, tails.set(id, tail));
+    if (!leads.isStopped) this.#timer ??= world.timers.every(TAIL_MS_MAX / 2, () => this.#completeOverdue());
+    for (const list of receipts) this.receipts.keep(leader, list, this.#complete.bind(this, leader, id, tail));
+
+    const group = rowGroupOf(rows, storage === 'whole');
+    const waiter: WriteWaiter = { stored: (failure) => respond(failure === undefined ? 'stored' : 'store failed') };
+    replica.ahead.again();
+    const inMemory =
+      storage !== 'bulk' && replica.takesAtOnce ? replica.mergeInMemory(group, durability, waiter) : undefined;
+    if ((inMemory ?? mergeTogether(replica, group, durability, waiter)) === STORED) respond('stored');
+  }
+
+  #complete(leader: NodeId, id: number, tail: Tail): Promise<boolean> {
+    const { leads } = this.node;
+    tail.isCommitted ??= new Promise((resolve) => writeAll(this.node, tail.rows, 'part', resolve)).then(
+      async (failure) => {
+        this.#end(leader, id, tail.isCommitted);
+        await leads.whenBack();
+        // While this node was ineligible, a leader may have gone on without these rows, and the replies would be wrong.
+        return failure === undefined && leads.isInEpoch(tail.epoch);
+      },
+    );
+    return tail.isCommitted;
+  }
+
+  #end(leader: NodeId, id: number, isCommitted: Tail['isCommitted']): void {
+    const tails = this.#tails.get(leader);
+    const tail = tails?.get(id);
+    if (tail === undefined) return;
+    tails?.delete(id);
+    tail.rows = [];
+    tail.isCommitted = isCommitted;
+  }
+
+  #completeOverdue(): void {
+    for (const [leader, tails] of this.#tails) {
+      for (const [id, tail] of tails) {
+        if (tail.isOverdue) void this.#complete(leader, id, tail);
+        tail.isOverdue = true;
+      }
+      if (tails.size === 0) this.#tails.delete(leader);
+    }
+    if (this.#tails.size > 0) return;
+    this.#timer?.stop();
+    this.#timer = undefined;
+  }
+}

@@ -1,0 +1,223 @@
+/** HOT PATH. The leader's side of one commit. The first replica that accepts the batch decides it, and only then does the local replica get it. */
+
+import type { CallFault } from '../../background/peer-calls.js';
+import type { Failure } from '../../failure.js';
+import { REFUSED, STORED, type WriteWaiter } from '../../memory/waiters.js';
+import type { Address } from '../../ring/address.js';
+import { rowGroupOf } from '../../version/row-group.js';
+import { IGNORE_RESULT } from '../../wire/ignore-result.js';
+import type { Peer, QueryHandler } from '../../wire/peer.js';
+import type { QuorumDependencies } from '../dependencies.js';
+import { type DurabilityPlan, durabilityPlan } from '../durability.js';
+import { placementOf } from '../key-placement.js';
+import { QUORUM_FAILED, QUORUM_MET, Tally } from '../tally.js';
+import { type WriteProgress, writeAll } from '../write-all.js';
+import type { WriteAge } from '../writes-in-flight.js';
+import { type BatchContent, type BatchVerdict, VERDICTS } from './batch-message.js';
+import type { BatchRoute, BatchSender } from './batch-sender.js';
+import { BATCH_RESENDS_MAX } from './limits.js';
+
+/** Why no replica has accepted a batch. With `declined` none has objected to its content. */
+export type BatchRefusal = Exclude<BatchVerdict, 'stored' | 'store failed'>;
+
+/** Either `refused` is called, or the other methods. For a batch without rows that is only `done`. */
+export interface BatchListener {
+  /** `mayBeApplied`: a replica has not responded. */
+  refused(refusal: BatchRefusal, mayBeApplied: boolean): void;
+  /** Must call `merge`. If that returns true the local replica has the rows; otherwise `progressed` follows. */
+  store(merge: () => boolean): void;
+  progressed(progress: WriteProgress): void;
+  done(failure: Failure | undefined): void;
+}
+
+const NOT_ELIGIBLE: Failure = { code: 'OutcomeUnknown', reason: 'the leader became ineligible during the commit' };
+
+export class BatchWrite implements QueryHandler, WriteWaiter {
+  readonly #node: QuorumDependencies;
+  readonly #id: number;
+  readonly #epoch: number;
+  readonly #plan: DurabilityPlan;
+  readonly #tally = new Tally(false);
+  readonly #startedUs: number;
+  readonly #bytes: number;
+  readonly #age: WriteAge;
+  /** `rewriting`: it is accepted, and ordinary puts finish it. */
+  #state: 'sent' | 'accepted' | 'rewriting' | 'ended' = 'sent';
+  #awaitedPeers: number;
+  /** The peers that have not stored it, and have not been repaired yet. */
+  readonly #lacking: Peer[] = [];
+  #refusal: BatchRefusal = 'declined';
+  #mayBeApplied = false;
+  #isMerged = false;
+  #isStoredLocally = false;
+  #resends = 0;
+
+  constructor(
+    private readonly sender: BatchSender,
+    private readonly route: BatchRoute,
+    private readonly content: BatchContent,
+    private readonly listener: BatchListener,
+  ) {
+    const { hybridClock, leads, world, writes } = sender.node;
+    this.#node = sender.node;
+    this.#id = hybridClock.next();
+    this.#epoch = leads.lastIn;
+    this.#plan = durabilityPlan(route.keyspace);
+    this.#startedUs = world.clock.monotonicUs();
+    this.#bytes = content.rows.reduce((sum, { object }) => sum + object.length, 0);
+    this.#age = writes.awaits();
+    this.#awaitedPeers = route.peers.length;
+  }
+
+  /** The route must have a peer. */
+  start(): void {
+    this.#node.identity.noteCounter(this.#id);
+    if (this.#bytes > 0) this.#node.writes.begin(this.#bytes);
+    this.#tally.expect(this.#awaitedPeers + 1);
+    this.#send(this.route.peers);
+  }
+
+  forwardReplied(peer: Peer, body: Buffer): void {
+    this.#responded(peer, VERDICTS[body[0]] ?? 'declined');
+  }
+
+  failed(peer: Peer, fault: CallFault): void {
+    this.#mayBeApplied ||= fault !== 'refused' && this.#bytes > 0;
+    const isSlow = fault === 'timeout' && this.#state === 'sent' && peer.reachable();
+    if (isSlow && this.#resends++ < BATCH_RESENDS_MAX) this.#send([peer]);
+    else this.#responded(peer, 'declined');
+  }
+
+  stored(failure: Failure | undefined): void {
+    this.#isStoredLocally = failure === undefined;
+    if (failure === undefined) this.#tally.count();
+    else if (this.#state === 'accepted') this.#rewrite();
+    this.#decide();
+  }
+
+  #send(peers: readonly Peer[]): void {
+    this.sender.send(peers, this.content, this.#id, this.#epoch, this.#plan.remote, this);
+  }
+
+  #responded(peer: Peer, verdict: BatchVerdict): void {
+    const { leads, writes } = this.#node;
+    const isLast = --this.#awaitedPeers === 0;
+    if (verdict === 'stored') this.#tally.count();
+    else {
+      this.#tally.discard();
+      this.#lacking.push(peer);
+    }
+    if (verdict === 'ineligible') leads.wasRefused();
+    if (this.#state === 'sent') {
+      if (verdict === 'stored' || verdict === 'store failed') this.#accept();
+      else {
+        if (verdict !== 'declined' && this.#refusal !== 'ineligible') this.#refusal = verdict;
+        if (isLast || (this.#bytes === 0 && verdict !== 'declined')) this.#refuse();
+      }
+    }
+    if (this.#isMerged && this.#lacking.length > 0) for (const each of this.#lacking.splice(0)) this.#repair(each);
+    this.#decide();
+    if (isLast && this.#bytes > 0) writes.end(this.#bytes);
+  }
+
+  #accept(): void {
+    const { keyspace, peers, placement } = this.route;
+    const { n, targets, written } = placement;
+    if (this.#bytes === 0) {
+      this.#end(undefined);
+      return;
+    }
+    this.#state = 'accepted';
+    const isPrimaryDown = peers.length + 1 < n;
+    // Ordinary puts also reach fallbacks, and the replicas of a partition that moves.
+    const hasMoved = written > n || placementOf(this.#node, this.content.rows[0].address).group !== placement.group;
+    const needsPuts = hasMoved || (isPrimaryDown && keyspace.sloppy && targets.length > n);
+    if (!needsPuts) this.listener.store(() => this.#merge());
+    if (!this.#isMerged) this.#rewrite();
+    else if (isPrimaryDown)
+      for (const { peer } of targets.slice(0, n)) if (peer && !peers.includes(peer)) this.#repair(peer);
+  }
+
+  #merge(): boolean {
+    const { counters, replica } = this.#node;
+    const { rows, storage } = this.content;
+    if (!replica.takesAtOnce) return false;
+    const group = rowGroupOf(rows, storage === 'whole');
+    const { local } = this.#plan;
+    const answer =
+      storage === 'bulk' ? replica.writeTogether(group, true, local, this) : replica.mergeInMemory(group, local, this);
+    if (answer === undefined || answer === REFUSED) return false;
+    counters.coordinated_puts += rows.length;
+    this.#isStoredLocally = answer === STORED;
+    if (answer === STORED) this.#tally.count();
+    this.#isMerged = true;
+    return true;
+  }
+
+  #repair(peer: Peer): void {
+    const { rows, storage } = this.content;
+    if (peer.reachable())
+      peer.putTogether(IGNORE_RESULT, undefined, rowGroupOf(rows, storage === 'whole'), this.#plan.remote);
+    else for (const { address } of rows) this.#node.hints.note(peer.id, address);
+  }
+
+  #decide(): void {
+    if (this.#state !== 'accepted') return;
+    const verdict = this.#tally.verdict(Math.min(this.route.keyspace.w, this.route.placement.n));
+    if (verdict === QUORUM_FAILED) this.#rewrite();
+    else if (verdict === QUORUM_MET && (this.#isStoredLocally || !this.#plan.localRequired)) this.#end(undefined);
+  }
+
+  #rewrite(): void {
+    this.#state = 'rewriting';
+    const progressed = this.#isMerged ? undefined : (progress: WriteProgress) => this.listener.progressed(progress);
+    writeAll(this.#node, this.content.rows, 'part', (failure) => this.#end(failure), progressed);
+  }
+
+  #refuse(): void {
+    const { counters, writes } = this.#node;
+    this.#state = 'ended';
+    counters.batches_refused++;
+    this.listener.refused(this.#refusal, this.#mayBeApplied);
+    writes.isAnswered(this.#age);
+  }
+
+  #end(unwritten: Failure | undefined): void {
+    const { counters, getLatency, putLatency, world, writes } = this.#node;
+    // The next leader may have read the keys already.
+    const failure = unwritten ?? (this.#refusal === 'ineligible' ? NOT_ELIGIBLE : undefined);
+    const nowUs = world.clock.monotonicUs();
+    this.#state = 'ended';
+    (this.#bytes > 0 ? putLatency : getLatency).record(nowUs - this.#startedUs);
+    if (this.#bytes > 0 && failure === undefined) {
+      counters.batches_committed++;
+      writes.took(nowUs - this.#startedUs, nowUs);
+      this.sender.noteCommitted(this.route.peers, this.#id);
+    }
+    this.listener.done(failure);
+    writes.isAnswered(this.#age);
+  }
+}
+
+/** Sends a batch without rows. Resolves to undefined once a replica has accepted it. */
+export function confirmAtReplica(
+  sender: BatchSender,
+  route: BatchRoute | undefined,
+  content: BatchContent,
+): Promise<BatchRefusal | undefined> {
+  if (route === undefined || route.peers.length === 0) return Promise.resolve('declined');
+  return new Promise((resolve) => {
+    const accepted = (): void => resolve(undefined);
+    new BatchWrite(sender, route, content, {
+      refused: resolve,
+      store: accepted,
+      progressed: accepted,
+      done: accepted,
+    }).start();
+  });
+}
+
+/** Whether a leader writes this key only after another node has the receipts of the write. With W = 1 it needs no other node. */
+export function hasWitness(node: QuorumDependencies, address: Address): boolean {
+  return Math.min(node.keyspaces.ofRow(address).w, placementOf(node, address).n) > 1;
+}

@@ -1,0 +1,179 @@
+/** What this node knows of forwarded requests, as their leader or as a replica. An origin that has lost a reply asks for it. */
+
+import { addTo } from '../../add-to.js';
+import type { Timer } from '../../ports/timers.js';
+import type { NodeId } from '../../ring/ring.js';
+import { copyOf } from '../../short-bytes.js';
+import { FieldWriter, readable, readFields } from '../../wire/byte-fields.js';
+import { BYTES, decode, encode, fieldsOf, NODE_ID, oneOf, restOf, U32, U64, type ValueOf } from '../../wire/codecs.js';
+import type { AnswerQuery } from '../../wire/queries.js';
+import type { QuorumDependencies } from '../dependencies.js';
+import type { ReceiptList } from './batch-message.js';
+import { RECEIPT_BYTES_MAX, RECEIPT_MS, RECEIPT_OVERHEAD_BYTES } from './limits.js';
+
+/** The identity of one transmission of a request. The ids of an origin increase. */
+export interface Ticket {
+  readonly id: number;
+  /** The origin knows the outcome of all its requests with lower ids. */
+  readonly confirmed: number;
+}
+
+/** A request of another node that must take effect at most once. */
+export interface TrackedRequest extends Ticket {
+  readonly origin: NodeId;
+  /** Writes the reply of its latest run, or nothing if that is longer than about `RECEIPT_REPLY_BYTES_MAX`. */
+  writeReply(to: FieldWriter): void;
+  /** Is called when its job has ended, and must call `Receipts.end`. */
+  end(): void;
+}
+
+/** `none`: this node has not applied the request in the last `knownMs`, and never will. */
+export const REPORT = oneOf('kind', {
+  committed: [1, { reply: BYTES, counter: U64 }],
+  none: [2, { knownMs: U32 }],
+  unknown: [3, {}],
+});
+export type OutcomeReport = ValueOf<typeof REPORT>;
+export const OUTCOME_QUERY = fieldsOf({ leader: NODE_ID, id: U64 });
+
+/** Whether a batch has committed. A function finds that out, and completes the batch if necessary. */
+type Committed = boolean | (() => Promise<boolean>);
+
+/** The receipts of one leader for one origin, the oldest first. */
+interface ReceiptLog {
+  readonly entries: { readonly list: ReceiptList; readonly isCommitted: Committed }[];
+  bytes: number;
+  /** Receipts up to this id may have been dropped. */
+  droppedId: number;
+  usedUs: number;
+}
+
+/** The requests of one origin. */
+class OriginState {
+  /** Those that this node runs, with the reports that wait for their end. */
+  readonly running = new Map<number, (() => void) | undefined>();
+  /** Those that this node must not apply, and since when. */
+  readonly fenced = new Map<number, number>();
+  /** By leader. */
+  readonly logs = new Map<NodeId, ReceiptLog>();
+}
+
+export class Receipts {
+  readonly #origins = new Map<NodeId, OriginState>();
+  readonly #startedUs: number;
+  readonly #timer: Timer;
+
+  constructor(private readonly node: Pick<QuorumDependencies, 'world' | 'hybridClock'>) {
+    this.#startedUs = node.world.clock.monotonicUs();
+    this.#timer = node.world.timers.every(RECEIPT_MS, () => this.#expire());
+  }
+
+  /** At the leader. False: the request is fenced, and must be declined. Otherwise `end` must follow. */
+  begin({ origin, id }: TrackedRequest): boolean {
+    const { fenced, running } = this.#of(origin);
+    if (fenced.size > 0 && fenced.has(id)) return false;
+    running.set(id, undefined);
+    return true;
+  }
+
+  end({ origin, id }: TrackedRequest): void {
+    const { running } = this.#of(origin);
+    running.get(id)?.();
+    running.delete(id);
+  }
+
+  isFenced(list: ReceiptList): boolean {
+    const { fenced } = this.#of(list.origin);
+    return fenced.size > 0 && receiptsIn(list).some(({ id }) => fenced.has(id));
+  }
+
+  keep(leader: NodeId, list: ReceiptList, isCommitted: Committed): void {
+    const { logs } = this.#of(list.origin);
+    const log = logs.get(leader) ?? { entries: [], bytes: 0, droppedId: 0, usedUs: 0 };
+    const { entries } = log;
+    logs.set(leader, log);
+    while (entries.length > 0 && (entries[0].list.lastId < list.confirmed || log.bytes > RECEIPT_BYTES_MAX)) {
+      log.bytes -= RECEIPT_OVERHEAD_BYTES + entries[0].list.bytes.length;
+      log.droppedId = Math.max(log.droppedId, entries[0].list.lastId);
+      entries.shift();
+    }
+    // A slice would keep the whole batch in memory.
+    entries.push({ list: { ...list, bytes: copyOf(list.bytes) }, isCommitted });
+    log.bytes += RECEIPT_OVERHEAD_BYTES + list.bytes.length;
+    log.usedUs = this.node.world.clock.monotonicUs();
+  }
+
+  /** Waits for the end of a request that runs here, and fences one that this node does not know. */
+  async report(origin: NodeId, leader: NodeId, id: number): Promise<OutcomeReport> {
+    const { hybridClock, world } = this.node;
+    const { fenced, logs, running } = this.#of(origin);
+    // This replaces an earlier report, which has timed out.
+    if (running.has(id)) await new Promise<void>((resolve) => running.set(id, resolve));
+    const { entries = [], droppedId = 0 } = logs.get(leader) ?? {};
+    for (const { list, isCommitted } of entries.filter((each) => each.list.firstId <= id && id <= each.list.lastId)) {
+      const reply = receiptsIn(list).find((receipt) => receipt.id === id)?.reply;
+      if (reply === undefined) continue;
+      const isSure = typeof isCommitted === 'boolean' ? isCommitted : await isCommitted();
+      return isSure && reply.length > 0 ? { kind: 'committed', reply, counter: hybridClock.last } : { kind: 'unknown' };
+    }
+    if (id <= droppedId) return { kind: 'unknown' };
+    const nowUs = world.clock.monotonicUs();
+    fenced.set(id, nowUs);
+    return { kind: 'none', knownMs: Math.min(Math.floor((nowUs - this.#startedUs) / 1000), RECEIPT_MS) };
+  }
+
+  /** Serves `QUERY_KIND.outcome`. */
+  readonly answer: AnswerQuery = (origin, body, answer) => {
+    const query = readable(() => decode(OUTCOME_QUERY, body));
+    if (query === undefined) answer(Buffer.alloc(0));
+    else void this.report(origin, query.leader, query.id).then((report) => answer(encode(REPORT, report)));
+  };
+
+  stop(): void {
+    this.#timer.stop();
+  }
+
+  #of(origin: NodeId): OriginState {
+    let state = this.#origins.get(origin);
+    if (state === undefined) {
+      state = new OriginState();
+      this.#origins.set(origin, state);
+    }
+    return state;
+  }
+
+  #expire(): void {
+    const beforeUs = this.node.world.clock.monotonicUs() - RECEIPT_MS * 1000;
+    for (const { fenced, logs } of this.#origins.values()) {
+      for (const [id, sinceUs] of fenced) if (sinceUs < beforeUs) fenced.delete(id);
+      for (const [leader, { usedUs }] of logs) if (usedUs < beforeUs) logs.delete(leader);
+    }
+  }
+}
+
+/** HOT PATH. */
+export function encodeReceipts(requests: readonly TrackedRequest[], withReplies = true): ReceiptList[] {
+  const byOrigin = new Map<NodeId, TrackedRequest[]>();
+  for (const request of requests) addTo(byOrigin, request.origin, request);
+  const lists: ReceiptList[] = [];
+  for (const [origin, own] of byOrigin) {
+    const writer = new FieldWriter(own.length * RECEIPT_BYTES_EXPECTED);
+    let { id: firstId, id: lastId } = own[0];
+    for (const request of own) {
+      firstId = Math.min(firstId, request.id);
+      lastId = Math.max(lastId, request.id);
+      const { length } = writer.u64(request.id).u32(0);
+      if (withReplies) request.writeReply(writer);
+      writer.lengthBefore(length);
+    }
+    lists.push({ origin, confirmed: own[own.length - 1].confirmed, firstId, lastId, bytes: writer.finish() });
+  }
+  return lists;
+}
+
+const RECEIPT_BYTES_EXPECTED = 160;
+const RECEIPTS = restOf(fieldsOf({ id: U64, reply: BYTES }));
+
+function receiptsIn({ bytes }: ReceiptList): ValueOf<typeof RECEIPTS> {
+  return readFields(bytes, RECEIPTS.read) ?? [];
+}

@@ -1,0 +1,96 @@
+/** The origin's side of exactly-once forwarding: gives requests their ids, and finds out what has become of one whose reply is lost. */
+
+import type { BatchSender } from '../quorum/batches/batch-sender.js';
+import { hasWitness } from '../quorum/batches/batch-write.js';
+import { OUTCOME_QUERY, type OutcomeReport, REPORT, type Receipts, type Ticket } from '../quorum/batches/receipts.js';
+import type { QuorumDependencies } from '../quorum/dependencies.js';
+import { askAnyway } from '../quorum/eligibility/relay.js';
+import { refusesTime } from '../quorum/impossible-time.js';
+import type { Address } from '../ring/address.js';
+import { readable } from '../wire/byte-fields.js';
+import { decode, encode } from '../wire/codecs.js';
+import type { Peer } from '../wire/peer.js';
+import { QUERY_KIND } from '../wire/queries.js';
+import { OUTCOME_MS_MAX } from './limits.js';
+
+/** One transmission of a request. Its owner sets `isClosed` once it no longer needs the outcome. */
+export interface OpenTicket extends Ticket {
+  readonly leader: Peer;
+  /** The key by which it was routed. */
+  readonly address: Address;
+  readonly sentUs: number;
+  isClosed: boolean;
+}
+
+/** The reply of a request that has committed. `not run`: it has had no effect and never will, so it may be sent again under a new id. */
+export type RequestOutcome = Buffer | 'not run' | 'unknown';
+
+export class OpenRequests {
+  /** In the order of their ids. Those before `#head` are closed. */
+  readonly #tickets: OpenTicket[] = [];
+  #head = 0;
+  #lastId = 0;
+
+  constructor(
+    private readonly quorum: QuorumDependencies,
+    private readonly batches: Pick<BatchSender, 'isOn' | 'self'>,
+    private readonly receipts: Receipts,
+    private readonly peers: { values(): Iterable<Peer> },
+  ) {}
+
+  /** HOT PATH. Undefined: some nodes keep no receipts yet. */
+  open(leader: Peer, address: Address, sentUs: number): OpenTicket | undefined {
+    if (!this.batches.isOn()) return undefined;
+    const tickets = this.#tickets;
+    while (this.#head < tickets.length && tickets[this.#head].isClosed) this.#head++;
+    if (this.#head * 2 > tickets.length) {
+      tickets.splice(0, this.#head);
+      this.#head = 0;
+    }
+    // The hybrid clock keeps the ids increasing across restarts.
+    const id = Math.max(this.#lastId + 1, this.quorum.hybridClock.last);
+    const confirmed = this.#head < tickets.length ? tickets[this.#head].id : id;
+    const ticket = { id, confirmed, leader, address, sentUs, isClosed: false };
+    this.#lastId = id;
+    tickets.push(ticket);
+    return ticket;
+  }
+
+  /** Asks the leader, and if that does not know, every other member: any of them may have been a fallback. Closes the ticket. Never rejects. */
+  async outcomeOf(ticket: OpenTicket): Promise<RequestOutcome> {
+    let outcome = await this.reportOf(ticket.leader, ticket);
+    if (outcome === 'unknown' && hasWitness(this.quorum, ticket.address)) {
+      const others = [undefined, ...this.peers.values()].filter((peer) => peer?.id !== ticket.leader.id);
+      const reports = await Promise.all(others.map((peer) => this.reportOf(peer, ticket)));
+      outcome = reports.find(Buffer.isBuffer) ?? (reports.includes('unknown') ? 'unknown' : 'not run');
+    }
+    ticket.isClosed = true;
+    this.quorum.counters[outcome === 'unknown' ? 'outcomes_unknown' : 'outcomes_recovered']++;
+    return outcome;
+  }
+
+  /** What one node knows. `peer` undefined: this node. */
+  async reportOf(peer: Peer | undefined, ticket: OpenTicket): Promise<RequestOutcome> {
+    const { id, leader } = ticket;
+    const report = await (peer ? this.#ask(peer, ticket) : this.receipts.report(this.batches.self, leader.id, id));
+    // A node that has restarted since has lost its receipts.
+    if (report?.kind !== 'committed')
+      return report?.kind === 'none' && report.knownMs > this.#ageMs(ticket) ? 'not run' : 'unknown';
+    if (!refusesTime(this.quorum, report.counter, 'a receipt')) this.quorum.hybridClock.observe(report.counter);
+    return report.reply;
+  }
+
+  /** A slow node is waited for. */
+  async #ask(peer: Peer, ticket: OpenTicket): Promise<OutcomeReport | undefined> {
+    const query = encode(OUTCOME_QUERY, { leader: ticket.leader.id, id: ticket.id });
+    for (;;) {
+      const response = await askAnyway(this.quorum.leads, peer, QUERY_KIND.outcome, query);
+      if (typeof response !== 'string') return readable(() => decode(REPORT, response));
+      if (response !== 'timeout' || this.#ageMs(ticket) > OUTCOME_MS_MAX) return undefined;
+    }
+  }
+
+  #ageMs({ sentUs }: OpenTicket): number {
+    return (this.quorum.world.clock.monotonicUs() - sentUs) / 1000;
+  }
+}
