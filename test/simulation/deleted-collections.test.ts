@@ -61,7 +61,7 @@ for (const [size, count] of [
     await story.pass(100);
     lead.crash('power');
     await story.until('the answer', () => popped.answer !== undefined);
-    t.is(popped.answer, 'OutcomeUnknown');
+    t.is(popped.answer, 'job0');
     await story.pass(GONE_MS);
     t.is(await story.run(asking, 'lpop', key), 'job1');
   });
