@@ -7,14 +7,19 @@
  * - a put without one: the siblings that the coordinator held when it minted;
  * - a read-modify-write: whatever its clock covers (it read a quorum that can't be seen from here);
  * - what runs after its client was answered (an attempt of it was late) supersedes nothing that came after the answer.
+ *
+ * A row of a batch counts as written once a replica accepts the batch, or its leader falls back to ordinary puts. So whoever shows a row of
+ * a refused batch has invented it.
  */
 
 import { Batch } from '../../cluster/executor/batch.js';
 import type { StoreAnswer } from '../../cluster/memory/waiters.js';
 import type { ClusterNode } from '../../cluster/node.js';
+import type { Address } from '../../cluster/ring/address.js';
 import { decodeObject, type ObjectBytes } from '../../cluster/version/codec.js';
 import { type Dot, hasSeen, isLive, type Sibling, type VersionedObject } from '../../cluster/version/object.js';
 import type { RowGroup } from '../../cluster/version/row-group.js';
+import { watchBatches } from './batch-watch.js';
 import { isCounted } from './counting.js';
 import { nameOfRow } from './row-name.js';
 
@@ -24,6 +29,10 @@ const NOTHING: ReadonlySet<DotName> = new Set();
 
 export function dotName({ actor, counter }: Dot): DotName {
   return `${actor}:${counter}`;
+}
+
+function rowName(address: Address, object: ObjectBytes): string {
+  return `${nameOfRow(address)} ${object.toString('latin1')}`;
 }
 
 /** By replica, then by key and dot: the object on which a batch built a write. A batch stores only the last of its objects. */
@@ -73,6 +82,8 @@ export class Ledger {
   /** By key: the requests for which a tombstone may be written. */
   readonly #deletes = new Map<string, number[]>();
   readonly #builtOn = new Map<string, ObjectBytes>();
+  /** By `rowName`: the rows that leaders have sent in batches. The function mints one, the first time that it is called. */
+  readonly #sent = new Map<string, () => void>();
   #order = 0;
   /** By key: what was reaped, and all that it had superseded. */
   readonly #reaped = new Map<string, Set<DotName>>();
@@ -111,6 +122,26 @@ export class Ledger {
   ): void {
     const { clock, replica } = node;
     BUILT_ON.set(replica, this.#builtOn);
+    /** The keys of the put in progress that repeat a row of a batch. They need no new dot. */
+    let repeated: readonly string[] = [];
+    watchBatches(replica, {
+      sent: ({ address, object }) => {
+        const [atMs, held, record] = [nowMs(), replica.peek(address), Buffer.from(object)];
+        const before = held ? Buffer.from(held) : undefined;
+        this.#sent.set(rowName(address, record), () => {
+          this.#sent.set(rowName(address, record), () => undefined);
+          this.#mint(host, atMs, nameOfRow(address), before, record);
+        });
+      },
+      accepted: ({ address, object }) => this.#sent.get(rowName(address, object))?.(),
+      putting: (rows) => {
+        repeated = rows.flatMap(({ address, made }) => {
+          const mint = made && this.#sent.get(rowName(address, made));
+          mint?.();
+          return mint === undefined ? [] : nameOfRow(address);
+        });
+      },
+    });
     const drop = replica.drop.bind(replica);
     replica.drop = (address, fingerprint, waiter) => {
       const record = replica.peek(address);
@@ -124,14 +155,8 @@ export class Ledger {
     };
     const store = replica.store.bind(replica);
     replica.store = (address, record, durability, waiter) => {
-      const before = replica.peek(address);
-      this.#mint(
-        host,
-        nowMs(),
-        nameOfRow(address),
-        before === undefined || before === null ? undefined : before,
-        record,
-      );
+      const key = nameOfRow(address);
+      if (!repeated.includes(key)) this.#mint(host, nowMs(), key, replica.peek(address) ?? undefined, record);
       return store(address, record, durability, waiter);
     };
     const mintAll = (rows: RowGroup, write: () => StoreAnswer | undefined): StoreAnswer | undefined => {
@@ -140,6 +165,7 @@ export class Ledger {
       if (answer === undefined) return answer;
       for (const [at, address] of rows.addresses.entries()) {
         const held = before[at];
+        if (repeated.includes(nameOfRow(address)) || this.#sent.has(rowName(address, rows.objects[at]))) continue;
         this.#mint(host, nowMs(), nameOfRow(address), held?.length ? held : undefined, rows.objects[at] ?? Buffer.of());
       }
       return answer;

@@ -1,0 +1,48 @@
+/** Tells the ledger which rows the nodes send, accept and put. It changes no behaviour. */
+
+import { BatchReplica } from '../../cluster/quorum/batches/batch-replica.js';
+import { BatchSender } from '../../cluster/quorum/batches/batch-sender.js';
+import type { RowPut } from '../../cluster/quorum/row-put.js';
+import type { FinalRow } from '../../cluster/quorum/write-all.js';
+import { WrittenObjects } from '../../cluster/quorum/written-objects.js';
+
+interface BatchWatcher {
+  /** Not called for a retransmission. */
+  sent(row: FinalRow): void;
+  accepted(row: FinalRow): void;
+  /** Called before an ordinary put writes the local replica, and without rows afterwards. */
+  putting(rows: readonly RowPut[]): void;
+}
+
+const WATCHERS = new WeakMap<object, BatchWatcher>();
+const SENT = new WeakSet<object>();
+
+export function watchBatches(replica: object, watcher: BatchWatcher): void {
+  WATCHERS.set(replica, watcher);
+}
+
+function watcherOf(part: BatchSender | BatchReplica | WrittenObjects): BatchWatcher | undefined {
+  return WATCHERS.get(Reflect.get(part, 'node').replica);
+}
+
+const { send } = BatchSender.prototype;
+BatchSender.prototype.send = function (peers, content, ...rest) {
+  if (!SENT.has(content)) for (const row of content.rows) watcherOf(this)?.sent(row);
+  SENT.add(content);
+  send.call(this, peers, content, ...rest);
+};
+
+const { refusal } = BatchReplica.prototype;
+BatchReplica.prototype.refusal = function (leader, batch, checks) {
+  const verdict = refusal.call(this, leader, batch, checks);
+  if (verdict === undefined) for (const row of batch.rows) watcherOf(this)?.accepted(row);
+  return verdict;
+};
+
+const { writeLocally } = WrittenObjects.prototype;
+WrittenObjects.prototype.writeLocally = function (durability, waiter) {
+  watcherOf(this)?.putting(Reflect.get(this, 'rows'));
+  const answer = writeLocally.call(this, durability, waiter);
+  watcherOf(this)?.putting([]);
+  return answer;
+};
