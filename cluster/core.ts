@@ -25,10 +25,12 @@ import type { QuorumDependencies } from './quorum/dependencies.js';
 import type { Leading } from './quorum/eligibility/hand-over.js';
 import type { NodeId } from './ring/ring.js';
 import type { Forwarding } from './routing/dependencies.js';
+import { forwardPrograms } from './routing/forward-programs.js';
 import { InboundRequests } from './routing/inbound-requests.js';
 import { LongAnswers } from './routing/long-answers.js';
 import { OpenRequests } from './routing/open-requests.js';
 import { RequestBatcher } from './routing/request-batcher.js';
+import { answerPrograms, type ProgramDecoder } from './routing/serve-programs.js';
 import type { SessionDependencies } from './routing/session.js';
 import { Session } from './routing/session.js';
 import { Preloader } from './services/preloading/preloader.js';
@@ -51,6 +53,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
   readonly large: LargeCollections<Preloader>;
   readonly routing: SessionDependencies;
   readonly leading: Leading;
+  decodeProgram: ProgramDecoder | undefined;
   readonly #around: BatchDependencies;
   readonly #grants: Grants;
   readonly #batchReplica: BatchReplica;
@@ -77,7 +80,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
     const openRequests = new OpenRequests(quorum, batches, receipts, peers);
     this.#batchReplica = new BatchReplica(quorum, receipts);
     this.#around = { ...locking, batches, receipts, oneRows, remote, databases, valueBytesMax, isCache };
-    const executor = new Executor(this.#around);
+    const executor = new Executor(this.#around, (leader, jobs) => forwardPrograms(this.routing, leader, jobs));
     const routing = { quorum, executor, table, forwarding, longAnswers, receipts, openRequests };
     this.#grants = grants;
     this.strict = strict;
@@ -108,6 +111,10 @@ export class Core<S extends StrictKeys = StrictKeys> {
     );
     queries.on(QUERY_KIND.batch, this.#batchReplica.answer);
     queries.on(QUERY_KIND.outcome, this.routing.receipts.answer);
+    queries.on(
+      QUERY_KIND.programs,
+      answerPrograms(this.routing, (request) => this.decodeProgram?.(request)),
+    );
     queries.on(QUERY_KIND.rows, answerRows(this.#around));
     queries.on(
       QUERY_KIND.collection,

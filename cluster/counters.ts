@@ -33,7 +33,7 @@ export class Counters {
   transactions = 0;
   transactions_run_again = 0;
   transactions_given_up = 0;
-  /** Always 0, because scripts run at their origin. `INFO` keeps the field. */
+  /** Scripts of this node's clients that were forwarded to the leader of their keys, and not declined. */
   transactions_sent = 0;
   /** Transactions that this node ended as a lead of their keys, because their own nodes had gone. */
   transactions_resolved = 0;

@@ -56,6 +56,7 @@ import { Replica } from './replica/replica.js';
 import type { Address } from './ring/address.js';
 import type { NodeId } from './ring/ring.js';
 import type { Partition } from './ring/slots.js';
+import type { ProgramDecoder } from './routing/serve-programs.js';
 import type { Session } from './routing/session.js';
 import { answerKeyCount, countKeys } from './scan/key-count.js';
 import { KeyspaceWalk } from './scan/keyspace-walk.js';
@@ -517,6 +518,11 @@ export class ClusterNode {
   /** What one client connection talks to. */
   openSession(): Session {
     return this.#core.openSession();
+  }
+
+  /** From now on this node runs the programs that others forward. */
+  receivePrograms(decode: ProgramDecoder): void {
+    this.#core.decodeProgram = decode;
   }
 
   /** Commits the jobs of this tick without waiting for its end. No job may be running. */

@@ -6,9 +6,13 @@
  * - Programs that arrive in one tick share a batch, and so do those that wait for the same keys.
  */
 
+import { addTo } from '../add-to.js';
 import type { Failure } from '../failure.js';
+import type { Target } from '../placement/target.js';
+import { hasWitness } from '../quorum/batches/batch-write.js';
 import { leaderOf, placementOf } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
+import type { Peer } from '../wire/peer.js';
 import type { BatchDependencies } from './batch.js';
 import { Batch } from './batch.js';
 import { Commit } from './commit.js';
@@ -16,6 +20,7 @@ import type { Job } from './job.js';
 import { ProgramJob } from './jobs.js';
 import { KeyQueues } from './key-queues.js';
 import { PROGRAM_JOBS_MAX, TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from './limits.js';
+import type { WantedKey } from './locked-key.js';
 import { BatchRunner } from './run-batches.js';
 import { whenEnded } from './run-jobs.js';
 import { Tx } from './tx.js';
@@ -29,14 +34,14 @@ export interface QueuePosition {
 /** Programs that will share a batch. */
 class ProgramGroup implements QueuePosition {
   readonly jobs: Job[] = [];
-  /** An empty object. If it were the first group, a busy chain would keep all groups in memory. */
-  readonly chain: object;
+  /** If it were the first group, a busy chain would keep all groups in memory. */
+  readonly chain: { isForwarding: boolean; lastReceivedAt: number };
   readonly at: number;
   state: 'open' | 'running' | 'ended' = 'open';
   next: ProgramGroup | undefined;
 
   constructor(previous?: ProgramGroup) {
-    this.chain = previous?.chain ?? {};
+    this.chain = previous?.chain ?? { isForwarding: false, lastReceivedAt: -1 };
     this.at = previous === undefined ? 0 : previous.at + 1;
   }
 
@@ -57,10 +62,13 @@ export class Executor {
   readonly #keyQueues: KeyQueues;
   /** By address name: the last group of programs that wants the key. */
   readonly #lastGroups = new Map<string, ProgramGroup>();
-  /** The programs of this tick that wait for no other. Strict ones go by their leaders, so that a stalled leader holds up no others. */
+  /** The programs of this tick that wait for no other. They go by their leaders, so that a stalled leader holds up no others. */
   readonly #arriving = new Map<string, ProgramGroup>();
 
-  constructor(private readonly around: BatchDependencies) {
+  constructor(
+    private readonly around: BatchDependencies,
+    private readonly forward: (leader: Peer, jobs: readonly ProgramJob[]) => Promise<void>,
+  ) {
     this.#keyQueues = new KeyQueues(around);
   }
 
@@ -107,8 +115,8 @@ export class Executor {
   }
 
   /** Queues a program. `after` is the position of an earlier program of its client with some of the same keys. */
-  submitProgram(job: ProgramJob, after: QueuePosition | undefined): QueuePosition {
-    this.around.quorum.counters.transactions++;
+  submitProgram(job: Job, after: QueuePosition | undefined): QueuePosition {
+    if (job.request === undefined) this.around.quorum.counters.transactions++;
     this.around.quorum.leads.noteProgram(job.keys);
     let group = after instanceof ProgramGroup ? after : this.#groupFor(job);
     while (!group.takesMore) {
@@ -116,8 +124,26 @@ export class Executor {
       else group = group.next ??= new ProgramGroup(group);
     }
     group.jobs.push(job);
+    if (job.request !== undefined) group.chain.lastReceivedAt = group.at;
     for (const { address } of job.keys) this.#lastGroups.set(address.name, group);
     return group;
+  }
+
+  /** The node that leads all these keys, if it can commit them in one batch with receipts. */
+  soleLeader(keys: readonly WantedKey[]): Target | undefined {
+    const { batches, quorum, strict } = this.around;
+    const first = keys.at(0)?.address;
+    if (first === undefined || !batches.isOn() || !hasWitness(quorum, first)) return undefined;
+    const keyspace = quorum.keyspaces.ofRow(first);
+    const home = quorum.routes.placement(first.partition, keyspace.n);
+    const leader = quorum.leads.leadOf(home, first);
+    for (const { address } of keys) {
+      const placement = quorum.routes.placement(address.partition, keyspace.n);
+      if (quorum.keyspaces.ofRow(address) !== keyspace || (strict.isOn && strict.covers(address))) return undefined;
+      if (placement.group !== home.group || quorum.leads.leadOf(placement, address)?.id !== leader?.id)
+        return undefined;
+    }
+    return leader;
   }
 
   #beginTick(): TickBatch {
@@ -169,13 +195,24 @@ export class Executor {
     new Commit(batch, jobs, done).start();
   }
 
-  #groupFor({ isStrict, keys }: ProgramJob): ProgramGroup {
-    for (const { address } of keys) {
+  #laneOf(job: Job): string {
+    const { quorum } = this.around;
+    const { isStrict, portable } = job instanceof ProgramJob ? job : {};
+    if (isStrict) return `by ${[...new Set(job.keys.map(({ address }) => leaderOf(quorum, address)?.id))].sort()}`;
+    const leader = this.soleLeader(job.keys);
+    if (leader === undefined || (leader.peer !== undefined && portable === undefined)) return '';
+    const { address } = job.keys[0];
+    return `${placementOf(quorum, address).group} ${leader.peer?.id ?? ''} ${quorum.keyspaces.ofRow(address).prefix}`;
+  }
+
+  #groupFor(job: Job): ProgramGroup {
+    for (const { address } of job.keys) {
       const last = this.#lastGroups.get(address.name);
-      if (last !== undefined) return last;
+      // A received job never waits for a forwarded one, or two nodes could wait for each other.
+      if (last !== undefined && !(last.chain.isForwarding && job.request !== undefined)) return last;
     }
     const { quorum } = this.around;
-    const lane = isStrict ? `by ${[...new Set(keys.map(({ address }) => leaderOf(quorum, address)?.id))].sort()}` : '';
+    const lane = this.#laneOf(job);
     const arriving = this.#arriving.get(lane);
     if (arriving?.takesMore === true) return arriving;
     const group = new ProgramGroup();
@@ -187,14 +224,39 @@ export class Executor {
     return group;
   }
 
+  #runHere(jobs: readonly Job[]): Promise<void> {
+    return new BatchRunner(this.around).run(jobs.filter(({ state }) => state !== 'ended'));
+  }
+
+  /** A client's jobs are forwarded only if all go to the same leader, which keeps their order. */
+  #runAtLeaders(jobs: readonly Job[]): Promise<unknown> {
+    const leaders = new Map<Job['client'], Peer | undefined>();
+    for (const job of jobs) {
+      const peer = isPortable(job) ? leaderOf(this.around.quorum, job.keys[0].address)?.peer : undefined;
+      leaders.set(job.client, !leaders.has(job.client) || leaders.get(job.client) === peer ? peer : undefined);
+    }
+    const parts = new Map<Peer | undefined, Job[]>();
+    for (const job of jobs) addTo(parts, leaders.get(job.client), job);
+    const running = [...parts].map(async ([leader, part]) => {
+      if (leader?.reachable()) await this.forward(leader, part.filter(isPortable));
+      await this.#runHere(part);
+    });
+    return Promise.all(running);
+  }
+
   async #runGroups(first: ProgramGroup): Promise<void> {
     for (let group: ProgramGroup | undefined = first; group !== undefined; group = group.next) {
       group.state = 'running';
       const jobs = group.jobs.splice(0);
       const names = jobs.flatMap(({ keys }) => keys.map(({ address }) => address.name));
-      await new BatchRunner(this.around).run(jobs);
+      group.chain.isForwarding = group.chain.lastReceivedAt <= group.at && jobs.some(isPortable);
+      await (group.chain.isForwarding ? this.#runAtLeaders(jobs) : this.#runHere(jobs));
       group.state = 'ended';
       for (const name of names) if (this.#lastGroups.get(name) === group) this.#lastGroups.delete(name);
     }
   }
+}
+
+function isPortable(job: Job): job is ProgramJob {
+  return job instanceof ProgramJob && job.portable !== undefined;
 }

@@ -4,6 +4,7 @@ import type { Failure } from '../failure.js';
 import type { TrackedRequest } from '../quorum/batches/receipts.js';
 import type { Address } from '../ring/address.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
+import type { Batch } from './batch.js';
 import type { WantedKey } from './locked-key.js';
 import { eachOnce, toRead } from './locked-key.js';
 import type { Tx } from './tx.js';
@@ -43,6 +44,9 @@ export abstract class Job {
 
   /** Must call `tx.end()`, at once or after a pause. It may be rolled back and run again; only the last run counts. */
   abstract run(tx: Tx): void;
+
+  /** Of a forwarded program, after each run. True: the run is rolled back, and the program returns to its origin. */
+  declines?(tx: Tx, batch: Batch): boolean;
 
   /** Is called once: after the commit, or with the reason why the job has not run or may not have taken effect. */
   protected abstract ended(failure: Failure | undefined): void;

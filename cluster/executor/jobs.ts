@@ -3,6 +3,7 @@
 import type { CommandRequest, Work } from '../collections/key-command.js';
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
+import type { NodeId } from '../ring/ring.js';
 import type { Change } from '../updates/change.js';
 import type { ChangeOutcome } from '../updates/held.js';
 import type { ObjectBytes } from '../version/codec.js';
@@ -115,11 +116,20 @@ export class CommandsJob extends Job {
   }
 }
 
+/** A program that the leader of its keys can run. */
+export interface PortableProgram {
+  encode(leader: NodeId): Buffer;
+  /** Takes the reply and the effects of the committed run. False: they are malformed. */
+  takesReply(reply: Buffer): boolean;
+  wasUnsuited(): void;
+}
+
 /** A function on several keys: an `EXEC`, a script, or a command such as `RENAME`. */
 export class ProgramJob extends Job {
   readonly address = undefined;
   /** Whether it declares strict keys. */
   isStrict = false;
+  portable: PortableProgram | undefined;
 
   /** `unlocked` gives the keys on which it runs if it declares too many to lock. */
   constructor(

@@ -75,6 +75,8 @@ export interface Keys {
   readonly missing: readonly Address[] | undefined;
   /** In a transaction: whether it was asked for a key of which it can assume nothing. What runs here should end now, and runs again. */
   readonly isStuck: boolean;
+  /** In a transaction: whether it has used an undeclared key that was locked at once, and so is not `missing`. */
+  readonly usesUndeclared?: boolean;
   /** Only where keys are `missing`: what runs here ends early, and has to run again when they are taken. */
   givesUp(): void;
   /**

@@ -11,7 +11,7 @@ import { isPast } from '../wire/forward-stamp.js';
 import type { Batch } from './batch.js';
 import type { Job } from './job.js';
 import { BATCH_MS_MAX, TRANSACTION_KEYS_MAX, TRANSACTION_RUNS_MAX, WRONG_ASSUMPTIONS_MAX } from './limits.js';
-import { eachOnce, toRead } from './locked-key.js';
+import { eachOnce, NOT_LEADER, toRead } from './locked-key.js';
 import type { Slot } from './slot.js';
 import { Tx } from './tx.js';
 
@@ -44,8 +44,13 @@ export async function runJobs(batch: Batch, jobs: readonly Job[]): Promise<Progr
     const maySpeculate = (job?.mayNeedMore === true || job?.address !== undefined) && wrongs < WRONG_ASSUMPTIONS_MAX;
     if (job !== undefined && (unsure.length === 0 || (maySpeculate && unsure.at(-1)?.tx.isStuck === false))) {
       const { savepoint } = batch;
-      const tx = start(batch, job, jobs.length === 1 || job.address !== undefined);
+      const tx = start(batch, job, (jobs.length === 1 && job.request === undefined) || job.address !== undefined);
       if (tx !== undefined && !tx.hasEnded) await whenEnded(tx);
+      if (tx !== undefined && job.declines?.(tx, batch) === true) {
+        batch.rollback(savepoint);
+        job.end(NOT_LEADER);
+        continue;
+      }
       if (tx?.isToBeAlone === true) {
         rollback(batch, savepoint, [job]);
         job.isLong = true;

@@ -40,6 +40,7 @@ export class Slot implements KeyContext, LargeKey {
   leaderRows: RowSource | undefined;
   /** Whether jobs ran on it before it was locked. */
   isAssumed = false;
+  isUndeclared = false;
   /** The time of the job that uses it. */
   nowMs = 0;
   #actorId: ActorId | undefined;

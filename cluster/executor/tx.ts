@@ -53,6 +53,7 @@ export class Tx implements Keys {
   /** What it needs of many-row collections. */
   needs: Map<Slot, Need[]> | undefined;
   isStuck = false;
+  usesUndeclared = false;
   /** Why the job cannot run in this batch. */
   failure: Failure | undefined;
   /** Whether the job takes long, and must run again in a batch of its own. */
@@ -335,7 +336,12 @@ export class Tx implements Keys {
   #slot(address: Address, use?: Change | KeyCommand | 'overwrites'): Slot | undefined {
     const batch = this.#batch;
     let slot = this.lastSlot;
-    if (slot?.address !== address) slot = batch.slots.get(address.name) ?? batch.lockNow(address);
+    if (slot?.address !== address) slot = batch.slots.get(address.name);
+    if (slot === undefined) {
+      slot = batch.lockNow(address);
+      // Only the batch of a tick locks declared keys this late.
+      if (slot !== undefined) slot.isUndeclared = !batch.isInTick;
+    }
     if (slot === undefined) {
       this.#miss(address);
       slot = batch.assume(address);
@@ -349,6 +355,7 @@ export class Tx implements Keys {
     const { readFailure } = slot.key;
     if (readFailure !== undefined && !this.#merges(address, readFailure, use))
       return this.#fail(beforeWriting(readFailure));
+    this.usesUndeclared ||= slot.isUndeclared;
     slot.nowMs = this.#nowMs;
     this.lastSlot = slot;
     return slot;

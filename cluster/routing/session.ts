@@ -11,7 +11,7 @@ import type { CommandRequest } from '../collections/key-command.js';
 import type { Databases } from '../databases/databases.js';
 import type { QueuePosition } from '../executor/executor.js';
 import type { Job, JobClient } from '../executor/job.js';
-import { CommandsJob, ProgramJob, UpdateJob } from '../executor/jobs.js';
+import { CommandsJob, type PortableProgram, ProgramJob, UpdateJob } from '../executor/jobs.js';
 import type {
   ClientPut,
   CommandDone,
@@ -26,6 +26,7 @@ import { TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from '../executor/limits.js';
 import { eachOnce, type WantedKey } from '../executor/locked-key.js';
 import type { StrictKeys } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
+import type { Target } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { GetOperation, type ReadDone, readAlone } from '../quorum/get.js';
 import { GetsTogether } from '../quorum/get-together.js';
@@ -118,6 +119,10 @@ export class Session implements Keys, JobClient {
   /** Whether this node is the whole cluster, so that a job can lock further keys like this one without waiting. */
   locksAtOnce(address: Address): boolean {
     return placementOf(this.#node, address).targets.length === 1 && !this.#isStrict(address);
+  }
+
+  soleLeader(keys: readonly WantedKey[]): Target | undefined {
+    return this.routing.executor.soleLeader(keys);
   }
 
   /** See `Address.ofUsual`. */
@@ -335,14 +340,27 @@ export class Session implements Keys, JobClient {
   }
 
   /** The keys of a turn stand behind earlier operations of this session, and hold back its later ones. */
-  transact(wanted: readonly WantedKey[], run: RunWithin, done: Done, mayNeedMore = false): void {
+  transact(
+    wanted: readonly WantedKey[],
+    run: RunWithin,
+    done: Done,
+    mayNeedMore = false,
+    portable?: PortableProgram,
+  ): void {
     for (const { address } of wanted) this.#lastWrites.note(address);
     const isStrict = wanted.some(({ address, isGuess }) => isGuess !== true && this.#isStrict(address));
     if (isStrict) this.#strict.transact(wanted, run, done);
-    else this.#transact(wanted, run, done, mayNeedMore, false);
+    else this.#transact(wanted, run, done, mayNeedMore, false, portable);
   }
 
-  #transact(wanted: readonly WantedKey[], run: RunWithin, done: Done, mayNeedMore: boolean, isStrict: boolean): void {
+  #transact(
+    wanted: readonly WantedKey[],
+    run: RunWithin,
+    done: Done,
+    mayNeedMore: boolean,
+    isStrict: boolean,
+    portable?: PortableProgram,
+  ): void {
     const { executor } = this.routing;
     const order = this.#order;
     let release: (() => void) | undefined;
@@ -353,6 +371,7 @@ export class Session implements Keys, JobClient {
     job.client = this;
     job.mayNeedMore = mayNeedMore;
     job.isStrict = isStrict;
+    job.portable = portable;
     const isFree = order.isIdle || order.placeAfter(heldKeys(wanted, mayNeedMore)) === 'anywhere';
     const mayRunNow = !isStrict && wanted.length <= TICK_ATOMIC_WRITES_MAX;
     const ran = isFree && mayRunNow ? executor.runNow(job, wanted[0]?.address) : 'no';

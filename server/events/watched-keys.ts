@@ -57,6 +57,10 @@ export class WatchedKeys implements Keys {
     this.#whole = whole;
   }
 
+  get usesUndeclared(): boolean {
+    return this.#keys.usesUndeclared === true;
+  }
+
   get missing(): readonly Address[] | undefined {
     return this.#keys.missing;
   }

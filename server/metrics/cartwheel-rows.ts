@@ -73,7 +73,7 @@ const REQUESTS: readonly MetricRow[] = [
   one('transactions_total', 'transactions', 'Transactions, scripts and other steps on several keys.'),
   one('transactions_run_again_total', 'transactions_run_again', 'How often a transaction began anew.'),
   one('transactions_given_up_total', 'transactions_given_up', 'Transactions that waited for their keys in vain.'),
-  one('transactions_sent_total', 'transactions_sent', 'Always 0: scripts run at the node of their client.'),
+  one('transactions_sent_total', 'transactions_sent', 'Scripts that were forwarded to the leader of their keys.'),
   one('writes_under_way_bytes', 'writes_under_way_bytes', 'Writes that replicas have yet to answer.'),
   one('waiting_writes', 'waiting_writes', 'Writes of clients that wait for room.'),
   one('waiting_writes_refused_total', 'waiting_writes_refused', 'Writes that waited for room in vain.'),

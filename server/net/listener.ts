@@ -1,4 +1,5 @@
 import type net from 'node:net';
+import { PassThrough } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type { Clock } from '../../cluster/ports/clock.js';
 import type { Log } from '../../cluster/ports/log.js';
@@ -96,6 +97,12 @@ export class ClientListener {
     const connection = new ClientConnection(this.clients.nextId(), socket, this.context);
     this.clients.add(connection);
     return connection;
+  }
+
+  /** A connection without a socket, which counts as no client. It runs commands for the clients of other nodes. */
+  detachedConnection(): ClientConnection {
+    const nowhere = { remoteAddress: undefined, remotePort: undefined, localAddress: undefined, localPort: undefined };
+    return new ClientConnection(0, Object.assign(new PassThrough(), nowhere), this.context);
   }
 
   /** As in Redis, a client beyond the limit does not even get a TLS handshake. */

@@ -8,6 +8,7 @@ import { AccessControl } from '../acl/access-control.js';
 import { CommandTable } from '../catalogue/command-table.js';
 import { commandSetOf } from '../collections/key-function.js';
 import { answerStatus } from '../commands/dynamo/dynamo-status.js';
+import { receiveScripts } from '../commands/scripting/received-scripts.js';
 import { commandRows, keyFunctions } from '../commands/table.js';
 import { cacheBytes } from '../config/cache-bytes.js';
 import type { Config } from '../config/config.js';
@@ -102,6 +103,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   });
   answerStatus(server);
   const listener = new ClientListener(world, clients, limits, new Dispatcher(server, commands));
+  receiveScripts(server, listener);
   // Nobody is to log in here who was deleted while this node was away.
   await node.usersHeard();
   // Clients come last: who gets a PONG finds the console and the metrics too.

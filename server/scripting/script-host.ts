@@ -8,6 +8,19 @@ export interface Script {
   readonly functionName?: string;
 }
 
+/** A script as a client asks for it. */
+export interface AskedScript {
+  readonly script: Script;
+  readonly keys: readonly Buffer[];
+  readonly args: readonly Buffer[];
+  /** The whole request. */
+  readonly command: readonly Buffer[];
+  readonly resp: 2 | 3;
+  readonly isReadonly: boolean;
+  /** Also when the node is out of memory. */
+  readonly writesAnyway: boolean;
+}
+
 /** A text that no other script or function has. */
 export function nameOf({ sha, functionName }: Script): string {
   return functionName === undefined ? sha : `${sha} ${functionName}`;

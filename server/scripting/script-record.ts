@@ -1,4 +1,6 @@
 /** What a script has called, for `MONITOR` and `INFO`. It counts once the script has ended, because that may have begun anew. */
+import type { FieldReader, FieldWriter } from '../../cluster/wire/byte-fields.js';
+import { listOf, TEXT } from '../../cluster/wire/codecs.js';
 import type { Command } from '../catalogue/command-table.js';
 import { LUA } from '../observe/monitors.js';
 import type { ReplyBuffer } from '../resp/reply-buffer.js';
@@ -6,6 +8,7 @@ import type { Server } from '../server.js';
 
 const ERROR = '-'.charCodeAt(0);
 const CR = '\r'.charCodeAt(0);
+const ERRORS = listOf(TEXT);
 
 export class ScriptRecord {
   #ran: Command[] = [];
@@ -43,6 +46,27 @@ export class ScriptRecord {
     }
     const { monitors } = this.server;
     if (monitors.isOn) this.#shown.push(() => monitors.feed({ selected: db, address: LUA }, command, args));
+  }
+
+  /** For the origin of a forwarded script, which calls `read`. */
+  write(to: FieldWriter): void {
+    for (const commands of [this.#ran, this.#failed, this.#rejected]) {
+      to.u32(commands.length);
+      for (const { fullName } of commands) to.text(fullName);
+    }
+    ERRORS.write(to, this.#errors);
+  }
+
+  read(from: FieldReader): void {
+    const table = this.server.commands;
+    for (const commands of [this.#ran, this.#failed, this.#rejected]) {
+      for (let left = from.u32(); left > 0; left--) {
+        const name = from.bytes();
+        const command = table.find(name) ?? table.findFull(name.toString('latin1'));
+        if (command !== undefined) commands.push(command);
+      }
+    }
+    for (const error of ERRORS.read(from)) this.#errors.push(error);
   }
 
   /** The script has ended. `by`: the command that ran it. */

@@ -33,6 +33,8 @@ export interface ScriptJob {
   /** The request that asks for it. */
   readonly command: readonly Buffer[];
   readonly within: Pick<Keys, 'missing' | 'givesUp' | 'runsAlone' | 'savepoint'>;
+  /** Another node has forwarded it. It starts even if it was long before, because it never gets a batch of its own here. */
+  readonly isForwarded?: boolean;
   readonly reply: ReplyBuffer;
   readonly clock: { monotonicUs(): number };
   /** `lua-time-limit`. */
@@ -70,7 +72,7 @@ export class ScriptRunner {
 
   run(job: ScriptJob): void {
     const { script, within } = job;
-    const wasLong = this.#knownLong.size > 0 && this.#knownLong.has(nameOf(script));
+    const wasLong = this.#knownLong.size > 0 && !job.isForwarded && this.#knownLong.has(nameOf(script));
     if (wasLong && !within.runsAlone()) {
       job.end();
       return;

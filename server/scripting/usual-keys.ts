@@ -42,8 +42,8 @@ export interface Expected {
   readonly names: readonly string[];
   /** The script had to run again, because it lacked these keys. */
   lacked(missing: readonly string[]): void;
-  /** It has ended. `isUsed` tells which of the names it has used. */
-  ended(isUsed: (name: string) => boolean): void;
+  /** It has ended. `isUsed` tells which of the names it has used. `usedOthers`: it has used further undeclared keys. */
+  ended(isUsed: (name: string) => boolean, usedOthers?: boolean): void;
 }
 
 export class UsualKeys {
@@ -84,8 +84,9 @@ export class UsualKeys {
           missing,
         );
       },
-      ended: (isUsed) => {
-        if (namesAll && !names.some(isUsed)) this.#naming.set(script, (this.#naming.get(script) ?? 0) + 1);
+      ended: (isUsed, usedOthers) => {
+        if (namesAll && !usedOthers && !names.some(isUsed))
+          this.#naming.set(script, (this.#naming.get(script) ?? 0) + 1);
         else this.#naming.set(script, 0);
         forget(this.#naming, SCRIPTS_MAX);
         for (const { name, number, numbers } of given) {

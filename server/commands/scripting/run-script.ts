@@ -3,12 +3,12 @@
 import type { Failure } from '../../../cluster/failure.js';
 import { FunctionBook, type FunctionIndex } from '../../scripting/function-index.js';
 import type { LongScripts } from '../../scripting/long-script.js';
-import type { Script } from '../../scripting/script-host.js';
+import type { AskedScript, Script } from '../../scripting/script-host.js';
 import type { Server } from '../../server.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
 import { sendAll } from '../pubsub/publishing.js';
-import { type AskedScript, engine, runner, ScriptOperation } from './script-operation.js';
+import { engine, runner, ScriptOperation } from './script-operation.js';
 
 const FIRST_KEY = 3;
 
@@ -62,7 +62,8 @@ export function runScript(
     writesAnyway,
   };
   const operation = new ScriptOperation(server, connection, asked);
-  const { session, requests, outbox: outer } = connection;
+  const { wanted, run } = operation;
+  const { own, session, requests, outbox: outer } = connection;
   const done = (failure: Failure | undefined): void => {
     const error = operation.ended(failure, slot.command);
     if (error !== undefined) {
@@ -77,7 +78,10 @@ export function runScript(
   };
   // What this client has asked before may use any key, and so may this script, before what comes later does.
   const mayNeedMore = connection.asksCluster && (operation.mayNeedMore || requests.hasScripts);
-  const start = (): void => session.transact(operation.wanted, operation.run, done, mayNeedMore);
+  const start = (): void =>
+    operation.isPortable
+      ? own.transact(wanted, run, done, mayNeedMore, operation)
+      : session.transact(wanted, run, done, mayNeedMore);
   if (mayNeedMore) requests.runAsScript(slot, start);
   else start();
 }

@@ -1,21 +1,27 @@
 /** A script as an operation on several keys: which keys it is expected to need, how it runs on them, and what it has answered and published. */
 
-import type { RunWithin } from '../../../cluster/executor/keys.js';
-import type { WantedKey } from '../../../cluster/executor/locked-key.js';
+import type { PortableProgram } from '../../../cluster/executor/jobs.js';
+import type { Keys, RunWithin } from '../../../cluster/executor/keys.js';
+import { toRead, type WantedKey } from '../../../cluster/executor/locked-key.js';
 import type { Failure } from '../../../cluster/failure.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import type { NodeId } from '../../../cluster/ring/ring.js';
 import { binaryText, bytesOfText } from '../../../cluster/short-bytes.js';
+import { type FieldReader, readFields } from '../../../cluster/wire/byte-fields.js';
+import { BYTES, enumOf, fieldsOf, listOf, TEXT } from '../../../cluster/wire/codecs.js';
 import type { Command } from '../../catalogue/command-table.js';
 import type { ClientConnection } from '../../net/connection.js';
 import type { Outgoing } from '../../net/transaction.js';
-import type { ReplyBuffer, RespVersion } from '../../resp/reply-buffer.js';
-import { ScriptCalls } from '../../scripting/script-calls.js';
+import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { ScriptCalls, type ScriptRights } from '../../scripting/script-calls.js';
 import { ScriptEngine } from '../../scripting/script-engine.js';
-import { nameOf, type Script } from '../../scripting/script-host.js';
+import { type AskedScript, nameOf } from '../../scripting/script-host.js';
 import { ScriptRecord } from '../../scripting/script-record.js';
 import { ScriptRunner } from '../../scripting/script-runner.js';
 import { type Expected, UsualKeys } from '../../scripting/usual-keys.js';
 import type { Server } from '../../server.js';
 import { failureText } from '../errors.js';
+import { ScriptForwarding } from './script-forwarding.js';
 
 const TOO_OLD = 'ERR a script may use 10,000 keys, and needs all nodes of the cluster to run this version';
 
@@ -24,44 +30,88 @@ export const engine = new ScriptEngine();
 export const runner = new ScriptRunner(engine);
 const usualKeys = new UsualKeys();
 
-/** A script as a client asks for it. */
-export interface AskedScript {
-  readonly script: Script;
-  readonly keys: readonly Buffer[];
-  readonly args: readonly Buffer[];
-  /** The whole request. */
-  readonly command: readonly Buffer[];
-  readonly resp: RespVersion;
-  readonly isReadonly: boolean;
-  /** Also when the node is out of memory. */
-  readonly writesAnyway: boolean;
-}
+export const MESSAGES = listOf(
+  fieldsOf<Outgoing>({ kind: enumOf(['channel', 'shard']), channel: TEXT, message: BYTES }),
+);
 
-export class ScriptOperation {
-  readonly wanted: readonly WantedKey[];
+/** Runs a script, and holds the reply and the effects of its last run. */
+export abstract class ScriptExecution {
   readonly reply: ReplyBuffer;
   /** What it publishes. */
   readonly outbox: Outgoing[] = [];
-  readonly #server: Server;
-  readonly #connection: ClientConnection;
-  readonly #asked: AskedScript;
+  protected readonly record: ScriptRecord;
+  protected usesUndeclared = false;
+
+  constructor(
+    private readonly server: Server,
+    protected readonly connection: ClientConnection,
+    protected readonly asked: AskedScript,
+  ) {
+    this.reply = connection.replies.newBuffer();
+    this.reply.resp = asked.resp;
+    this.record = new ScriptRecord(server);
+  }
+
+  protected execute(within: Keys, end: () => void, uses: ScriptRights['uses'], isForwarded: boolean): void {
+    const { server, connection } = this;
+    const { script, keys, args, command, isReadonly, writesAnyway } = this.asked;
+    const rights = { isReadonly, writesAnyway, outbox: this.outbox, uses, record: this.record };
+    runner.run({
+      script,
+      keys,
+      args,
+      command,
+      within,
+      isForwarded,
+      reply: this.reply,
+      clock: server.clock,
+      limitMs: server.config.luaTimeLimit,
+      begin: () => this.begin(),
+      host: (pace) => new ScriptCalls(server, connection, within, rights, pace),
+      end: () => {
+        this.usesUndeclared ||= within.usesUndeclared === true || within.missing?.length !== 0;
+        end();
+      },
+    });
+  }
+
+  protected begin(): void {
+    if (this.outbox.length > 0) this.outbox.length = 0;
+    this.record.begin();
+    this.reply.clear();
+  }
+}
+
+/** A script at the node of its client. */
+export class ScriptOperation extends ScriptExecution implements PortableProgram {
+  readonly wanted: readonly WantedKey[];
+  /** Whether it is offered to the leader of its keys. */
+  readonly isPortable: boolean;
+  readonly #forwarding: ScriptForwarding;
+  readonly #name: string;
+  readonly #selected: number;
   readonly #expected: Expected;
-  readonly #record: ScriptRecord;
+  /** Whether it is expected to run at the leader of all keys that it uses. */
+  #isAtLeader: boolean;
   /** Of the keys that it was expected to use without naming them. */
   #unused: Set<string> | undefined;
   #isTooOld = false;
 
   constructor(server: Server, connection: ClientConnection, asked: AskedScript) {
-    this.#server = server;
-    this.#connection = connection;
-    this.#asked = asked;
+    super(server, connection, asked);
     const { script, keys, args } = asked;
     const { own, db } = connection;
+    this.#forwarding = ScriptForwarding.of(server);
+    this.#name = nameOf(script);
+    this.#selected = connection.selected;
     const wanted = keys.map((key) => ({ address: own.usualAddressOf(db, key), reads: true, isGuess: false }));
+    const isLocal = wanted.length === 0 || own.locksAtOnce(wanted[0].address);
+    const leader = isLocal || this.#forwarding.backsOff(this.#name) ? undefined : own.soleLeader(wanted);
+    this.isPortable = leader?.peer !== undefined && this.#forwarding.allows(connection, asked);
+    this.#isAtLeader = this.isPortable || (leader !== undefined && leader.peer === undefined);
     // Guesses follow from the declared keys, and only pay off where a miss costs a rerun.
-    const named =
-      wanted.length === 0 || own.locksAtOnce(wanted[0].address) ? [] : wanted.map(({ address }) => address.key);
-    this.#expected = usualKeys.expect(nameOf(script), named, args);
+    const named = isLocal || this.#isAtLeader ? [] : wanted.map(({ address }) => address.key);
+    this.#expected = usualKeys.expect(this.#name, named, args);
     const { names } = this.#expected;
     if (names.length > 0) this.#unused = new Set(names);
     for (const name of names)
@@ -70,9 +120,6 @@ export class ScriptOperation {
     // Some name a channel as a key, as Redisson does. Beside strict keys another one is only refused when it is used.
     const isStrict = strict.isOn && wanted.some(({ address, isGuess }) => !isGuess && strict.covers(address));
     this.wanted = isStrict ? wanted.filter(({ address }) => strict.covers(address)) : wanted;
-    this.reply = connection.replies.newBuffer();
-    this.reply.resp = asked.resp;
-    this.#record = new ScriptRecord(server);
   }
 
   /** Whether it may use keys that it does not name. */
@@ -87,43 +134,54 @@ export class ScriptOperation {
       end();
       return;
     }
-    const [server, connection] = [this.#server, this.#connection];
-    const { script, keys, args, command, isReadonly, writesAnyway } = this.#asked;
     const uses = this.#unused && ((key: Buffer) => this.#unused?.delete(binaryText(key)));
-    const rights = { isReadonly, writesAnyway, outbox: this.outbox, uses, record: this.#record };
-    runner.run({
-      script,
-      keys,
-      args,
-      command,
-      within,
-      reply: this.reply,
-      clock: server.clock,
-      limitMs: server.config.luaTimeLimit,
-      begin: () => this.#begin(),
-      host: (pace) => new ScriptCalls(server, connection, within, rights, pace),
-      end: () => {
-        const missing = within.missing?.filter(({ db }) => db === connection.db) ?? [];
-        if (missing.length > 0) this.#expected.lacked(missing.map(({ key }) => key));
-        end();
-      },
-    });
+    const ran = (): void => {
+      if (within.missing?.length) this.#missed(within.missing);
+      end();
+    };
+    this.execute(within, ran, uses, false);
   };
+
+  #missed(missing: readonly Address[]): void {
+    const { db, own } = this.connection;
+    if (!this.#isAtLeader) this.#expected.lacked(missing.filter((each) => each.db === db).map(({ key }) => key));
+    else if (own.soleLeader([this.wanted[0], ...missing.map(toRead)]) === undefined) this.wasUnsuited();
+  }
+
+  encode(leader: NodeId): Buffer {
+    return this.#forwarding.encode(this.asked, this.#selected, this.wanted[0].address.db, leader);
+  }
+
+  takesReply(bytes: Buffer): boolean {
+    const read = (reader: FieldReader): true => {
+      this.reply.raw(reader.bytes());
+      this.usesUndeclared = reader.u8() !== 0;
+      for (const message of MESSAGES.read(reader)) this.outbox.push(message);
+      this.record.read(reader);
+      return true;
+    };
+    this.begin();
+    return readFields(bytes, read) ?? false;
+  }
+
+  wasUnsuited(): void {
+    this.#isAtLeader = false;
+    this.#forwarding.noteUnsuited(this.#name);
+  }
 
   /** Returns the error that takes the place of `reply` and `outbox`, if there is one. `by`: the command that has asked for it. */
   ended(failure: Failure | undefined, by: Command | undefined): string | undefined {
-    this.#expected.ended((key) => this.#unused?.has(key) !== true);
+    this.#expected.ended((key) => this.#unused?.has(key) !== true, this.usesUndeclared);
     if (failure !== undefined) return failureText(failure);
     if (this.#isTooOld) return TOO_OLD;
-    this.#record.ended(by, this.reply);
+    if (this.#isAtLeader) this.#forwarding.noteSuited(this.#name);
+    this.record.ended(by, this.reply);
     return undefined;
   }
 
-  #begin(): void {
-    if (this.outbox.length > 0) this.outbox.length = 0;
-    this.#record.begin();
+  protected override begin(): void {
+    super.begin();
     if (this.#unused !== undefined && this.#unused.size < this.#expected.names.length)
       this.#unused = new Set(this.#expected.names);
-    this.reply.clear();
   }
 }

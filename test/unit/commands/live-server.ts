@@ -18,6 +18,7 @@ import { AccessControl } from '../../../server/acl/access-control.js';
 import { CommandTable } from '../../../server/catalogue/command-table.js';
 import { commandSetOf } from '../../../server/collections/key-function.js';
 import { answerStatus } from '../../../server/commands/dynamo/dynamo-status.js';
+import { receiveScripts } from '../../../server/commands/scripting/received-scripts.js';
 import { commandRows, keyFunctions } from '../../../server/commands/table.js';
 import { completeConfig } from '../../../server/config/config.js';
 import { Settings } from '../../../server/config/settings.js';
@@ -139,6 +140,7 @@ export class LiveServer {
     });
     answerStatus(server);
     const listener = new ClientListener(world, clients, limits, new Dispatcher(server, commands));
+    receiveScripts(server, listener);
     const port = await listener.listen({ bind: ['127.0.0.1'], port: config.port, backlog: 16 });
     const live = new LiveServer(port, server);
     live.#closers.push(

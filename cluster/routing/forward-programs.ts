@@ -1,0 +1,75 @@
+/** HOT PATH. Sends programs to the leader of their keys, in one message. */
+
+import { askWith } from '../background/peer-calls.js';
+import { byClientAndKeys } from '../executor/job-groups.js';
+import type { ProgramJob } from '../executor/jobs.js';
+import { LEADER_GONE } from '../executor/locked-key.js';
+import type { Failure } from '../failure.js';
+import { BUFFER } from '../memory/waiters.js';
+import { refusesTime } from '../quorum/impossible-time.js';
+import { isPrimary } from '../quorum/key-placement.js';
+import { FieldWriter, readable } from '../wire/byte-fields.js';
+import { decode } from '../wire/codecs.js';
+import { encodeStamp } from '../wire/forward-stamp.js';
+import { IGNORE_RESULT } from '../wire/ignore-result.js';
+import type { Peer } from '../wire/peer.js';
+import { QUERY_KIND } from '../wire/queries.js';
+import type { RoutingDependencies } from './dependencies.js';
+import { ANSWERS_MEMORY_BYTES } from './limits.js';
+import type { RequestOutcome } from './open-requests.js';
+import { NO_REPLY, PROGRAMS, type ProgramResult, programResults } from './program-message.js';
+
+const UNKNOWN: Failure = { code: 'OutcomeUnknown', reason: 'the leader of its keys has not confirmed the commit' };
+const MEMORY = Buffer.allocUnsafeSlow(ANSWERS_MEMORY_BYTES);
+
+/** Ends the jobs, except those that have had no effect and may run at this node. Never rejects. */
+export async function forwardPrograms(
+  node: RoutingDependencies,
+  leader: Peer,
+  jobs: readonly ProgramJob[],
+): Promise<void> {
+  const { forwarding, openRequests, quorum } = node;
+  const sentUs = quorum.world.clock.monotonicUs();
+  const tickets = jobs.map(({ keys }) => openRequests.open(leader, keys[0].address, sentUs));
+  if (!tickets.every((ticket) => ticket !== undefined)) return;
+  const clients = jobs.map(({ client }) => client);
+  const programs = jobs.map(({ client, mayNeedMore, portable }, at) => {
+    const request = portable?.encode(leader.id) ?? NO_REPLY;
+    return { id: tickets[at].id, client: clients.indexOf(client), mayNeedMore, request };
+  });
+  const writer = new FieldWriter(MEMORY).u8(QUERY_KIND.programs).raw(encodeStamp({ ...forwarding, sentUs }));
+  PROGRAMS.write(writer, { counter: quorum.hybridClock.next(), confirmed: tickets[0].confirmed, programs });
+  const response = await askWith(leader, 'query', writer.finish());
+  const results = typeof response === 'string' ? [] : readResults(node, response);
+  let outcomes = jobs.map((job, at): RequestOutcome => {
+    const { status, reply } = results.at(at) ?? { status: 'unknown' };
+    if (status === 'unsuited') job.portable?.wasUnsuited();
+    return status === 'committed' ? reply : status === 'unknown' ? status : 'not run';
+  });
+  if (outcomes.includes('unknown')) {
+    outcomes = await Promise.all(
+      outcomes.map((it, at) => (it === 'unknown' ? openRequests.outcomeOf(tickets[at]) : it)),
+    );
+    // A batch without writes leaves no receipts. Its jobs must not run again after later jobs of their client.
+    const isRun = (job: ProgramJob): boolean => outcomes[jobs.indexOf(job)] !== 'not run';
+    for (const line of byClientAndKeys(jobs))
+      for (const job of line.slice(0, line.findLastIndex(isRun) + 1)) if (!isRun(job)) job.end(LEADER_GONE);
+  }
+  for (const [at, outcome] of outcomes.entries()) {
+    tickets[at].isClosed = true;
+    if (outcome === 'not run') continue;
+    quorum.counters.transactions_sent++;
+    jobs[at].end(outcome !== 'unknown' && jobs[at].portable?.takesReply(outcome) ? undefined : UNKNOWN);
+  }
+}
+
+function readResults({ quorum }: RoutingDependencies, body: Buffer): readonly ProgramResult[] {
+  const response = readable(() => decode(programResults(quorum.routes.partitionCount), body));
+  if (response !== undefined && !refusesTime(quorum, response.counter, 'a forwarded script')) {
+    quorum.hybridClock.observe(response.counter);
+    // The batch may reach this replica later, and the client's next plain put must replace what it has written.
+    for (const { address, object } of response.rows)
+      if (isPrimary(quorum, address)) quorum.replica.merge(address, object, BUFFER, IGNORE_RESULT);
+  }
+  return response?.results ?? [];
+}

@@ -1,0 +1,17 @@
+/** The body of `QUERY_KIND.programs` after its stamp, and the response. */
+
+import { BYTES, enumOf, FLAG, fieldsOf, listOf, U8, U64, type ValueOf } from '../wire/codecs.js';
+import { OBJECT, withAddresses } from '../wire/row-fields.js';
+
+/** Programs with the same `client` keep their order. The server encodes `request`. */
+const PROGRAM = fieldsOf({ id: U64, client: U8, mayNeedMore: FLAG, request: BYTES });
+export const PROGRAMS = fieldsOf({ counter: U64, confirmed: U64, programs: listOf(PROGRAM, U8) });
+
+/** `declined` and `unsuited` have had no effect. After `unsuited` the leader would probably decline the same program again. */
+const RESULT = fieldsOf({ status: enumOf(['committed', 'declined', 'unsuited', 'unknown']), reply: BYTES });
+export type ProgramResult = ValueOf<typeof RESULT>;
+export const NO_REPLY: Buffer = Buffer.alloc(0);
+
+export const programResults = withAddresses((address) =>
+  fieldsOf({ counter: U64, results: listOf(RESULT, U8), rows: listOf(fieldsOf({ address, object: OBJECT })) }),
+);

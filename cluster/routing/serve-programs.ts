@@ -1,0 +1,133 @@
+/** HOT PATH. Runs the programs that other nodes forward to this leader, or declines them with nothing written. */
+
+import type { Batch } from '../executor/batch.js';
+import type { QueuePosition } from '../executor/executor.js';
+import { Job, type JobClient } from '../executor/job.js';
+import type { RunWithin } from '../executor/keys.js';
+import { BUSY_MS, OBJECT_ANSWERED_MAX, TRANSACTION_KEYS_MAX } from '../executor/limits.js';
+import { NOT_LEADER, toRead, type WantedKey } from '../executor/locked-key.js';
+import type { Tx } from '../executor/tx.js';
+import type { Failure } from '../failure.js';
+import { RECEIPT_REPLY_BYTES_MAX } from '../quorum/batches/limits.js';
+import type { TrackedRequest } from '../quorum/batches/receipts.js';
+import { mayHaveWritten } from '../quorum/outcome.js';
+import type { FinalRow } from '../quorum/write-all.js';
+import { newestKind } from '../version/encoded.js';
+import { COLLECTION, LARGE } from '../version/kinds.js';
+import { readable } from '../wire/byte-fields.js';
+import { decode, encode } from '../wire/codecs.js';
+import { decodeStamp, isPast, STAMP_BYTES } from '../wire/forward-stamp.js';
+import type { AnswerQuery } from '../wire/queries.js';
+import type { RoutingDependencies } from './dependencies.js';
+import { FRAME_REQUESTS_MAX } from './limits.js';
+import { NO_REPLY, PROGRAMS, type ProgramResult, programResults } from './program-message.js';
+
+export interface ReceivedProgram {
+  readonly wanted: readonly WantedKey[];
+  readonly run: RunWithin;
+  /** The reply and the effects of the run that has just ended. Undefined: they are too long. */
+  takeReply(): Buffer | undefined;
+}
+
+/** Undefined: this node cannot run it. */
+export type ProgramDecoder = (request: Buffer) => ReceivedProgram | undefined;
+
+/** A client within one message. Once one of its jobs has failed, no other starts, so the origin can run them in order. */
+class RemoteClient implements JobClient {
+  uncommittedJobs = 0;
+  hasFailed = false;
+  position: QueuePosition | undefined;
+}
+
+class ReceivedJob extends Job implements ProgramResult {
+  readonly address = undefined;
+  status: ProgramResult['status'] = 'unsuited';
+  reply = NO_REPLY;
+  #batch: Batch | undefined;
+
+  constructor(
+    private readonly node: RoutingDependencies,
+    override readonly client: RemoteClient,
+    private readonly program: ReceivedProgram | undefined,
+    private readonly done: () => void,
+  ) {
+    super();
+    if (program !== undefined) [this.keys, this.status] = [program.wanted, 'declined'];
+  }
+
+  run(tx: Tx): void {
+    this.client.hasFailed ||= isPast(this.notAfterUs, this.node.quorum);
+    if (this.client.hasFailed) tx.end();
+    else this.program?.run(tx, () => tx.end());
+  }
+
+  override declines({ isToBeAlone, missing }: Tx, batch: Batch): boolean {
+    // Only a commit at one leader carries receipts.
+    if (this.client.hasFailed || batch.remote !== undefined) return true;
+    const reply = this.program?.takeReply();
+    const keys = missing.length === 0 ? undefined : [...this.keys, ...missing.map(toRead)];
+    const lacksKeys = keys && (keys.length > TRANSACTION_KEYS_MAX || !this.node.executor.soleLeader(keys));
+    if (isToBeAlone || lacksKeys || !reply || reply.length > RECEIPT_REPLY_BYTES_MAX) this.status = 'unsuited';
+    else [this.reply, this.#batch] = [reply, batch];
+    return this.status === 'unsuited';
+  }
+
+  /** Adds the short strings and tombstones that its batch has committed under its keys. */
+  addRows(rows: Map<string, FinalRow>): void {
+    if (this.status !== 'committed') return;
+    for (const { address } of this.keys) {
+      const slot = this.#batch?.slots.get(address.name);
+      const object = slot?.object;
+      if (!object || object === slot.key.object || slot.isFlushed || object.length > OBJECT_ANSWERED_MAX) continue;
+      const kind = newestKind(object);
+      if (kind !== COLLECTION && kind !== LARGE && rows.size < FRAME_REQUESTS_MAX)
+        rows.set(address.name, { address, object });
+    }
+  }
+
+  protected ended(failure: Failure | undefined): void {
+    if (failure === undefined) this.status = 'committed';
+    else if (mayHaveWritten(failure)) this.status = 'unknown';
+    this.client.hasFailed ||= failure !== undefined;
+    this.done();
+  }
+}
+
+/** Serves `QUERY_KIND.programs`. */
+export function answerPrograms(node: RoutingDependencies, decodeProgram: ProgramDecoder): AnswerQuery {
+  const { executor, forwarding, quorum, receipts, table } = node;
+  return (origin, body, answer) => {
+    const stamp = decodeStamp(body);
+    const message = stamp && readable(() => decode(PROGRAMS, Buffer.from(body.subarray(STAMP_BYTES))));
+    if (stamp === undefined || !message?.programs.length) return answer(NO_REPLY);
+    const { confirmed, counter, programs } = message;
+    const notAfterUs = quorum.world.clock.monotonicUs() + forwarding.lateness.leftUs(origin, stamp);
+    quorum.hybridClock.observe(counter);
+    const jobs: ReceivedJob[] = [];
+    // A job that waits for a lock delays the replies of all others.
+    const timer = quorum.world.timers.every(BUSY_MS, () => {
+      for (const job of jobs) if (job.state === 'waiting') job.end(NOT_LEADER);
+    });
+    let left = programs.length;
+    const done = (): void => {
+      if (--left > 0) return;
+      timer.stop();
+      const rows = new Map<string, FinalRow>();
+      for (const job of jobs) job.addRows(rows);
+      const response = { counter: quorum.hybridClock.last, results: jobs, rows: [...rows.values()] };
+      answer(encode(programResults(quorum.routes.partitionCount), response));
+    };
+    for (const { id, client: first, mayNeedMore, request } of programs) {
+      const client = jobs.at(first)?.client ?? new RemoteClient();
+      const job = new ReceivedJob(node, client, decodeProgram(request), done);
+      const end = (): void => receipts.end(tracked);
+      const tracked: TrackedRequest = { origin, id, confirmed, end, writeReply: (to) => to.raw(job.reply) };
+      jobs.push(job);
+      [job.request, job.mayNeedMore, job.notAfterUs] = [tracked, mayNeedMore, notAfterUs];
+      const leader = executor.soleLeader(job.keys);
+      const mayRun = leader && !leader.peer && !job.keys.some(({ address }) => table.isBusy(address.name));
+      if (mayRun && receipts.begin(tracked)) client.position = executor.submitProgram(job, client.position);
+      else job.end(NOT_LEADER);
+    }
+  };
+}

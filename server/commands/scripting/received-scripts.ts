@@ -1,0 +1,89 @@
+/** HOT PATH. The leader's side of forwarded scripts. The origin publishes their messages and counts their commands. */
+
+import type { RunWithin } from '../../../cluster/executor/keys.js';
+import { toRead, type WantedKey } from '../../../cluster/executor/locked-key.js';
+import { RECEIPT_REPLY_BYTES_MAX } from '../../../cluster/quorum/batches/limits.js';
+import type { ReceivedProgram } from '../../../cluster/routing/serve-programs.js';
+import { type FieldReader, FieldWriter, readEach, readFields } from '../../../cluster/wire/byte-fields.js';
+import type { ClientConnection } from '../../net/connection.js';
+import type { ClientListener } from '../../net/listener.js';
+import { scriptHeading } from '../../scripting/headings.js';
+import { sha1 } from '../../scripting/host-functions.js';
+import type { AskedScript, Script } from '../../scripting/script-host.js';
+import type { Server } from '../../server.js';
+import { functionsOf } from './run-script.js';
+import { ScriptForwarding } from './script-forwarding.js';
+import { MESSAGES, ScriptExecution } from './script-operation.js';
+
+const EFFECTS_BYTES_EXPECTED = 128;
+
+class ReceivedScript extends ScriptExecution implements ReceivedProgram {
+  readonly wanted: readonly WantedKey[];
+
+  constructor(server: Server, connection: ClientConnection, asked: AskedScript) {
+    super(server, connection, asked);
+    const { own, db } = connection;
+    this.wanted = asked.keys.map((key) => toRead(own.usualAddressOf(db, key)));
+  }
+
+  readonly run: RunWithin = (within, end) => this.execute(within, end, undefined, true);
+
+  takeReply(): Buffer | undefined {
+    const { reply } = this;
+    const fits = !reply.isOverfull && reply.length <= RECEIPT_REPLY_BYTES_MAX;
+    const writer = fits ? new FieldWriter(reply.length + EFFECTS_BYTES_EXPECTED).bytes(reply.takeAll()) : undefined;
+    reply.clear();
+    if (writer === undefined) return undefined;
+    MESSAGES.write(writer.u8(Number(this.usesUndeclared)), this.outbox);
+    this.record.write(writer);
+    return writer.finish();
+  }
+}
+
+/** From now on this node runs the scripts that other nodes forward. */
+export function receiveScripts(server: Server, listener: ClientListener): void {
+  const forwarding = ScriptForwarding.of(server);
+  /** By database. */
+  const connections: ClientConnection[] = [];
+  const connect = (selected: number): ClientConnection => {
+    const connection = listener.detachedConnection();
+    // Only the scripts of unrestricted users are forwarded.
+    server.access.trust(connection.login);
+    connection.selected = selected;
+    return connection;
+  };
+  const read = (reader: FieldReader): ReceivedScript | undefined => {
+    const [selected, db, resp, isReadonly] = [reader.u16(), reader.u8(), reader.u8(), reader.u8() !== 0];
+    const script = findScript(server, reader.text(), reader.text(), reader.optionalBytes());
+    const word = (): Buffer => reader.bytes();
+    const [keys, args] = [readEach(reader, word), readEach(reader, word)];
+    if (script === undefined || !forwarding.isOn || selected >= server.config.databases) return undefined;
+    connections[selected] ??= connect(selected);
+    // One of the two nodes has not seen a `SWAPDB` yet.
+    if (connections[selected].db !== db) return undefined;
+    // The memory of the origin decides whether a script may write.
+    const asked = {
+      script,
+      keys,
+      args,
+      command: [],
+      resp: resp === 3 ? 3 : 2,
+      isReadonly,
+      writesAnyway: true,
+    } as const;
+    return new ReceivedScript(server, connections[selected], asked);
+  };
+  server.node.receivePrograms((request) => readFields(request, read));
+}
+
+function findScript(server: Server, sha: string, functionName: string, sent: Buffer | undefined): Script | undefined {
+  if (functionName !== '') {
+    const script = functionsOf(server).functions.get(functionName.toLowerCase())?.script;
+    return script?.sha === sha ? script : undefined;
+  }
+  const { scripts } = server.node;
+  if (sent !== undefined) scripts.add(sha1(sent), Buffer.from(sent));
+  const text = scripts.get(sha);
+  const heading = text && scriptHeading({ sha, text });
+  return typeof heading === 'object' ? heading.script : undefined;
+}

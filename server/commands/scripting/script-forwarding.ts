@@ -1,0 +1,109 @@
+/**
+ * HOT PATH. The origin's side of scripts that run at the leader of their keys: which calls are forwarded, and their encoding.
+ * `cluster/wire/PROTOCOL.md` specifies the bytes.
+ */
+
+import type { NodeId } from '../../../cluster/ring/ring.js';
+import { FieldWriter } from '../../../cluster/wire/byte-fields.js';
+import type { ClientConnection } from '../../net/connection.js';
+import type { AskedScript } from '../../scripting/script-host.js';
+import type { Server } from '../../server.js';
+
+/** Of a request with the script's text, so that a full group fits into a frame. */
+const REQUEST_BYTES_MAX = 120 * 1024;
+const KEYS_MAX = 1_000;
+const HEADER_BYTES = 64;
+const LENGTH_BYTES = 4;
+/** How many calls of an unsuited script run at the origin before the next attempt. It doubles with each failed attempt. */
+const BACKOFF_CALLS_MIN = 16;
+const BACKOFF_CALLS_MAX = 4_096;
+const BACKOFF_SCRIPTS_MAX = 1_000;
+
+const BY_SERVER = new WeakMap<Server, ScriptForwarding>();
+
+export class ScriptForwarding {
+  /** By script name. */
+  readonly #backoffs = new Map<string, { readonly calls: number; left: number }>();
+  /** The leaders that were sent a text. */
+  readonly #sentTo = new WeakMap<Buffer, Set<NodeId>>();
+  readonly #hasRenamedCommands: boolean;
+
+  private constructor(private readonly server: Server) {
+    const { commands } = server;
+    this.#hasRenamedCommands = commands.all.some((command) => commands.findFull(command.fullName) !== command);
+  }
+
+  static of(server: Server): ScriptForwarding {
+    let forwarding = BY_SERVER.get(server);
+    if (forwarding === undefined) {
+      forwarding = new ScriptForwarding(server);
+      BY_SERVER.set(server, forwarding);
+    }
+    return forwarding;
+  }
+
+  /** False if a setting of this node changes what the commands of a script do. It then neither forwards nor receives scripts. */
+  get isOn(): boolean {
+    const { events, following } = this.server;
+    return !events.areOn && following.id === undefined && !this.#hasRenamedCommands;
+  }
+
+  /** False if this node must check or observe the script's commands, or the request is too large. */
+  allows({ follows, login, own, session, tracker }: ClientConnection, asked: AskedScript): boolean {
+    const { monitors, node } = this.server;
+    if (!this.isOn || monitors.isOn || node.evictor.isOutOfMemory) return false;
+    if (session !== own || !login.isUnrestricted || tracker !== undefined || follows !== undefined) return false;
+    const { functionName, sha } = asked.script;
+    const text = functionName ?? node.scripts.get(sha);
+    return text !== undefined && asked.keys.length <= KEYS_MAX && bytesOf(asked) + text.length <= REQUEST_BYTES_MAX;
+  }
+
+  /** Counts a call. True: the script has recently been unsuited for a batch at one leader. */
+  backsOff(name: string): boolean {
+    const backoff = this.#backoffs.size === 0 ? undefined : this.#backoffs.get(name);
+    return backoff !== undefined && backoff.left-- > 0;
+  }
+
+  noteSuited(name: string): void {
+    if (this.#backoffs.size > 0 && (this.#backoffs.get(name)?.left ?? 0) < 0) this.#backoffs.delete(name);
+  }
+
+  noteUnsuited(name: string): void {
+    const last = this.#backoffs.get(name);
+    if (last !== undefined && last.left > 0) return;
+    if (this.#backoffs.size >= BACKOFF_SCRIPTS_MAX) this.#backoffs.clear();
+    const calls = last === undefined ? BACKOFF_CALLS_MIN : Math.min(2 * last.calls, BACKOFF_CALLS_MAX);
+    this.#backoffs.set(name, { calls, left: calls });
+    // The leader may have lost the text.
+    const text = this.server.node.scripts.get(name);
+    if (text !== undefined) this.#sentTo.delete(text);
+  }
+
+  /** `db` is the stored database that `selected` means. */
+  encode(asked: AskedScript, selected: number, db: number, leader: NodeId): Buffer {
+    const { script, keys, args, resp, isReadonly } = asked;
+    const writer = new FieldWriter(bytesOf(asked)).u16(selected).u8(db).u8(resp).u8(Number(isReadonly));
+    writer.text(script.sha).text(script.functionName ?? '');
+    writer.optionalBytes(this.#unsentText(script.sha, leader)).u32(keys.length);
+    for (const key of keys) writer.bytes(key);
+    writer.u32(args.length);
+    for (const argument of args) writer.bytes(argument);
+    return writer.finish();
+  }
+
+  #unsentText(sha: string, leader: NodeId): Buffer | undefined {
+    const text = this.server.node.scripts.get(sha);
+    const leaders = text && this.#sentTo.get(text);
+    if (text === undefined || leaders?.has(leader) === true) return undefined;
+    this.#sentTo.set(text, new Set(leaders).add(leader));
+    return text;
+  }
+}
+
+function bytesOf({ keys, args }: AskedScript): number {
+  return keys.reduce(plusWord, args.reduce(plusWord, HEADER_BYTES));
+}
+
+function plusWord(bytes: number, { length }: Buffer): number {
+  return bytes + LENGTH_BYTES + length;
+}

@@ -1,0 +1,106 @@
+/** A program that is forwarded to the leader of its key takes effect once. */
+import test from 'ava';
+import type { PortableProgram } from '../../cluster/executor/jobs.js';
+import type { RunWithin } from '../../cluster/executor/keys.js';
+import { toRead } from '../../cluster/executor/locked-key.js';
+import type { Session } from '../../cluster/routing/session.js';
+import { DB } from './row-name.js';
+import { add, put, Story } from './story.js';
+
+const SETTLED_MS = 5_000;
+
+/** The program adds 1 to the key. `atLeader` is called when the leader has run it. */
+async function begin() {
+  const story = await Story.begin(undefined, 3);
+  await story.pass(SETTLED_MS);
+  const [key, leader, origin, third] = story.key();
+  const wantedBy = (session: Session) => [toRead(session.addressOf(DB, Buffer.from(key)))];
+  const run: RunWithin = (within, end) => {
+    add(within, key, 1);
+    end();
+  };
+  const forward = (atLeader?: () => void, next?: (session: Session) => void) => {
+    const { node } = leader;
+    const takeReply = (): Buffer => {
+      atLeader?.();
+      return Buffer.from('at the leader');
+    };
+    node?.receivePrograms(() => ({ wanted: wantedBy(node.openSession()), run, takeReply }));
+    let reply = 'at the origin';
+    const portable: PortableProgram = {
+      encode: () => Buffer.alloc(0),
+      wasUnsuited: () => undefined,
+      takesReply: (bytes) => {
+        reply = bytes.toString();
+        return true;
+      },
+    };
+    return new Promise<string | undefined>((resolve) => {
+      const send = (session: Session, answer: (text: string) => void): void => {
+        session.transact(wantedBy(session), run, (failure) => answer(failure?.code ?? reply), false, portable);
+        next?.(session);
+      };
+      story.small.ask(origin, send, resolve);
+    });
+  };
+  return { story, key, leader, origin, third, forward };
+}
+
+test.serial('if the leader dies before a replica has accepted, the program runs at its origin', async (t) => {
+  const { story, key, leader, origin, forward } = await begin();
+  let hasRun = false;
+  const reply = forward(() => {
+    story.cutOff(leader);
+    hasRun = true;
+  });
+  await story.until('the leader to run it', () => hasRun);
+  leader.crash('process');
+  t.is(await story.end(reply), 'at the origin');
+  story.heal();
+  await story.pass(SETTLED_MS);
+  t.deepEqual(await story.read(origin, key), ['1']);
+});
+
+test.serial('if the leader dies after one replica has accepted, the reply comes from the receipt', async (t) => {
+  const { story, key, leader, origin, third, forward } = await begin();
+  const reply = forward(() => {
+    story.cut(leader, origin);
+    story.delay(third, leader, SETTLED_MS);
+  });
+  await story.until('a replica to accept', () => story.holds(third, key));
+  leader.crash('process');
+  t.is(await story.end(reply), 'at the leader');
+  t.deepEqual(await story.read(origin, key), ['1']);
+});
+
+test.serial('if the leader and the replica that has accepted both die, the outcome is unknown', async (t) => {
+  const { story, key, leader, origin, third, forward } = await begin();
+  const reply = forward(() => story.cut(leader, origin));
+  await story.until('a replica to accept', () => story.holds(third, key));
+  for (const machine of [leader, third]) machine.crash('process');
+  t.is(await story.end(reply), 'OutcomeUnknown');
+});
+
+test.serial('a program that arrives after its origin has run it has no second effect', async (t) => {
+  const { story, key, leader, origin, forward } = await begin();
+  story.delay(origin, leader, SETTLED_MS);
+  t.is(await story.end(forward()), 'at the origin');
+  await story.pass(2 * SETTLED_MS);
+  t.deepEqual(await story.readEverywhere(key), ['1', '1', '1']);
+});
+
+test.serial('a program whose key stays locked returns to its origin', async (t) => {
+  const { story, key, leader, origin, forward } = await begin();
+  story.transact(leader, [key], () => story.later(SETTLED_MS));
+  await story.pass(10);
+  t.is(await story.end(forward()), 'at the origin');
+  t.is(origin.node?.counters.outcomes_recovered, 0);
+  t.deepEqual(await story.read(origin, key), ['1']);
+});
+
+test.serial("the client's next put replaces what its forwarded program has written", async (t) => {
+  const { story, key, origin, forward } = await begin();
+  t.is(await story.end(forward(undefined, (session) => put(session, key, 'next'))), 'at the leader');
+  await story.pass(SETTLED_MS);
+  t.deepEqual(await story.read(origin, key), ['next']);
+});
