@@ -143,8 +143,7 @@ test.serial('entries that are added together to a large stream share a row', asy
   const before = rowsAt(lead, key) ?? 0;
   await add(story, lead, key, 2_001, LETTERS);
   await story.pass(SECOND_MS);
-  // The first one starts a batch at once, and the others share the next.
-  for (const machine of [lead, second, third]) t.is(rowsAt(machine, key), before + 2, machine.host);
+  for (const machine of [lead, second, third]) t.is(rowsAt(machine, key), before + 1, machine.host);
   t.is(await story.run(third, 'xlen', key), `:${MANY.length + 2 * LETTERS.length}`);
 });
 
