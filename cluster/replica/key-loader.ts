@@ -122,7 +122,8 @@ export class KeyLoader {
   }
 
   #loaded(entry: Entry, error: StoreError | undefined, value: Buffer | undefined): void {
-    const operations = this.#waiting.get(entry.id) ?? [];
+    // Emptied because outgrown tables of the map still point to the array, and would keep the waiters alive until a full collection.
+    const operations = this.#waiting.get(entry.id)?.splice(0) ?? [];
     this.#waiting.delete(entry.id);
     const fault = error?.message ?? (value && recordFault(value));
     if (fault !== undefined) {
