@@ -314,7 +314,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
       if (failure !== undefined) return failure;
     }
     if (!source.isLocal) return undefined;
-    const isExact = this.#quorum.replica.elements.isFollowed(address, changed) && ![...changed].some(wasUnloaded);
+    const isExact = this.#quorum.replica.elements.isFollowed(address, changed) && ![...changed.names].some(wasUnloaded);
     return isExact ? undefined : KEEPS_CHANGING;
   }
 

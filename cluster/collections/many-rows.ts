@@ -136,7 +136,7 @@ export class ManyRows extends LiveValue {
     for (const name of names) {
       const object = source.peek(address.element(name));
       if (object === undefined) continue;
-      changed.delete(name);
+      changed.names.delete(name);
       const read = object === null ? { elements: [] } : elementsIn(name, Buffer.from(object), head, nowMs);
       if (runs === undefined) changes.set(name, read.elements[0]);
       else for (const [each, element] of runs.change(name, read)) changes.set(each, element);
@@ -148,7 +148,7 @@ export class ManyRows extends LiveValue {
 
   nextChanged(): string[] {
     const names: string[] = [];
-    for (const name of this.changed) if (names.push(name) === GIVEN_AT_ONCE) break;
+    for (const name of this.changed.names) if (names.push(name) === GIVEN_AT_ONCE) break;
     return names;
   }
 
