@@ -34,6 +34,8 @@ export interface QueuePosition {
 /** Programs that will share a batch. */
 class ProgramGroup implements QueuePosition {
   readonly jobs: Job[] = [];
+  /** The address names of their keys. */
+  readonly names: string[] = [];
   /** If it were the first group, a busy chain would keep all groups in memory. */
   readonly chain: { isForwarding: boolean; lastReceivedAt: number };
   readonly at: number;
@@ -125,7 +127,11 @@ export class Executor {
     }
     group.jobs.push(job);
     if (job.request !== undefined) group.chain.lastReceivedAt = group.at;
-    for (const { address } of job.keys) this.#lastGroups.set(address.name, group);
+    for (const { address } of job.keys) {
+      if (this.#lastGroups.get(address.name) === group) continue;
+      this.#lastGroups.set(address.name, group);
+      group.names.push(address.name);
+    }
     return group;
   }
 
@@ -248,11 +254,11 @@ export class Executor {
     for (let group: ProgramGroup | undefined = first; group !== undefined; group = group.next) {
       group.state = 'running';
       const jobs = group.jobs.splice(0);
-      const names = jobs.flatMap(({ keys }) => keys.map(({ address }) => address.name));
+
       group.chain.isForwarding = group.chain.lastReceivedAt <= group.at && jobs.some(isPortable);
       await (group.chain.isForwarding ? this.#runAtLeaders(jobs) : this.#runHere(jobs));
       group.state = 'ended';
-      for (const name of names) if (this.#lastGroups.get(name) === group) this.#lastGroups.delete(name);
+      for (const name of group.names) if (this.#lastGroups.get(name) === group) this.#lastGroups.delete(name);
     }
   }
 }

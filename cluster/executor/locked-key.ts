@@ -18,9 +18,18 @@ export interface WantedKey {
 
 /** Each key once. It is read if any entry reads it. */
 export function eachOnce(wanted: readonly WantedKey[]): readonly WantedKey[] {
+  if (wanted.length < 2) return wanted;
   const each = new Map<string, WantedKey>();
   for (const one of wanted) if (one.reads || !each.has(one.address.name)) each.set(one.address.name, one);
   return each.size === wanted.length ? wanted : [...each.values()];
+}
+
+/** As `eachOnce`, for the keys of all these jobs. */
+export function keysOf(jobs: readonly { readonly keys: readonly WantedKey[] }[]): readonly WantedKey[] {
+  const all: WantedKey[] = [];
+  // `flatMap` is many times slower.
+  for (const { keys } of jobs) for (const key of keys) all.push(key);
+  return eachOnce(all);
 }
 
 export function toRead(address: Address): WantedKey {

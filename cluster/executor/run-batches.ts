@@ -23,8 +23,7 @@ import {
   TRANSACTION_RUNS_MAX,
   TRY_LOCK_MS_MAX,
 } from './limits.js';
-import type { WantedKey } from './locked-key.js';
-import { eachOnce, hasReason, LEADER_GONE, NOT_LEADER, toRead } from './locked-key.js';
+import { eachOnce, hasReason, keysOf, LEADER_GONE, NOT_LEADER, toRead, type WantedKey } from './locked-key.js';
 import { runJobs } from './run-jobs.js';
 import type { StrictKeys } from './strict-keys.js';
 import { IS_STRICT } from './strict-keys.js';
@@ -84,7 +83,7 @@ export class BatchRunner {
       return [];
     }
     if (strict.isOn) for (const job of jobs) job.keys = withoutOtherGuesses(strict, job.keys);
-    const wanted = eachOnce(jobs.flatMap(({ keys }) => keys));
+    const wanted = keysOf(jobs);
     const hindered = strict.isOn ? strictHindrance(strict, wanted) : undefined;
     if (jobs.length > 1 && (hindered !== undefined || wanted.length > TRANSACTION_KEYS_MAX))
       return this.#oneByOne(jobs);

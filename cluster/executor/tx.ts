@@ -23,7 +23,7 @@ import { Address } from '../ring/address.js';
 import type { Change } from '../updates/change.js';
 import { applyAgain, applyChange } from '../updates/change.js';
 import type { ChangeOutcome } from '../updates/held.js';
-import { seenOfRows, TOMBSTONE } from '../updates/held.js';
+import { seenOfRows } from '../updates/held.js';
 import { incrementQuickly } from '../updates/increment.js';
 import { type CollectionType, collectionTypeOf, encodeSeen } from '../version/collection.js';
 import type { Written } from '../version/encoded.js';
@@ -267,7 +267,11 @@ export class Tx implements Keys {
       else if (live.isChanged) failure = batch.replace(slot, live.encode(), live.lastDot.counter);
     } else if (!staysLive && live instanceof ManyRows) {
       // Also after a read, if all elements have expired or a concurrent deletion has hidden them.
-      failure = batch.replace(slot, { ...TOMBSTONE, value: encodeSeen(seenOfRows(live.head, slot.rowClock)) });
+      failure = batch.replace(slot, {
+        tombstone: true,
+        expiryMs: 0,
+        value: encodeSeen(seenOfRows(live.head, slot.rowClock)),
+      });
     }
     return failure === undefined ? answer : this.#fail(failure);
   }

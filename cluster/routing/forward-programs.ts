@@ -37,7 +37,9 @@ export async function forwardPrograms(
     const request = portable?.encode(leader.id) ?? NO_REPLY;
     return { id: tickets[at].id, client: clients.indexOf(client), mayNeedMore, request };
   });
-  const writer = new FieldWriter(MEMORY).u8(QUERY_KIND.programs).raw(encodeStamp({ ...forwarding, sentUs }));
+  const writer = new FieldWriter(MEMORY)
+    .u8(QUERY_KIND.programs)
+    .raw(encodeStamp({ process: forwarding.process, withinMs: forwarding.withinMs, sentUs }));
   PROGRAMS.write(writer, { counter: quorum.hybridClock.next(), confirmed: tickets[0].confirmed, programs });
   const response = await askWith(leader, 'query', writer.finish());
   const results = typeof response === 'string' ? [] : readResults(node, response);

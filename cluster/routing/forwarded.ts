@@ -224,6 +224,6 @@ export function decodeReply(body: Buffer): ForwardedReply {
   const previous = reader.optionalBytes();
   const object = checked(reader.optionalBytes());
   reader.end();
-  const reply = { failure: undefined, applied: effect !== 0, previous, object };
-  return effect === APPLIED_AND_WRITTEN ? { ...reply, isWritten: true } : reply;
+  if (effect === APPLIED_AND_WRITTEN) return { failure: undefined, applied: true, previous, object, isWritten: true };
+  return { failure: undefined, applied: effect !== 0, previous, object };
 }

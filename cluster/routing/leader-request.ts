@@ -24,6 +24,7 @@ import { isLeader, isPrimary, leaderOf, unreachableQuorum } from '../quorum/key-
 import { lacksRoom, mayHaveWritten } from '../quorum/outcome.js';
 import { DISK_FULL } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
+import { copyOf } from '../short-bytes.js';
 import type { Change } from '../updates/change.js';
 import { highestCounter } from '../version/encoded.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
@@ -140,7 +141,7 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     const { quorum } = this.node;
     // The answers of commands are only used during this call, so long ones need no copy.
     const isKept = body.length <= OBJECT_ANSWERED_MAX || !isCommand(this.change);
-    const reply = this.readReply(peer, isKept ? Buffer.from(body) : body);
+    const reply = this.readReply(peer, isKept ? copyOf(body) : body);
     this.repliedBy = peer;
     const { object } = reply;
     const isUsable = object !== undefined && !refusesTime(quorum, highestCounter(object), 'a forwarded change');

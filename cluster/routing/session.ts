@@ -23,7 +23,7 @@ import type {
   WriteDone,
 } from '../executor/keys.js';
 import { TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from '../executor/limits.js';
-import { eachOnce, type WantedKey } from '../executor/locked-key.js';
+import type { WantedKey } from '../executor/locked-key.js';
 import type { StrictKeys } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
@@ -372,12 +372,12 @@ export class Session implements Keys, JobClient {
     job.mayNeedMore = mayNeedMore;
     job.isStrict = isStrict;
     job.portable = portable;
-    const isFree = order.isIdle || order.placeAfter(heldKeys(wanted, mayNeedMore)) === 'anywhere';
-    const mayRunNow = !isStrict && wanted.length <= TICK_ATOMIC_WRITES_MAX;
-    const ran = isFree && mayRunNow ? executor.runNow(job, wanted[0]?.address) : 'no';
+    const isReplicated = wanted.length > 0 && placementOf(this.#node, wanted[0].address).written > 1;
+    const mayRunNow = !isStrict && !isReplicated && wanted.length <= TICK_ATOMIC_WRITES_MAX;
+    const isFree = mayRunNow && (order.isIdle || order.placeAfter(heldKeys(wanted, mayNeedMore)) === 'anywhere');
+    const ran = isFree ? executor.runNow(job, wanted[0]?.address) : 'no';
     if (ran === 'run') return;
-    const held = heldKeys(eachOnce(wanted), mayNeedMore);
-    job.keys = eachOnce(job.keys);
+    const held = heldKeys(wanted, mayNeedMore);
     release = () => order.turnEnded(held);
     // Later jobs cannot queue behind a paused one, so they wait for its end.
     if (ran === 'paused') {
@@ -389,8 +389,7 @@ export class Session implements Keys, JobClient {
     const unloaded = isStrict ? [] : job.keys.filter(({ address }) => this.#mayWaitUnsent(address));
     const place = unloaded.length > 0 ? undefined : order.placeAfter(held);
     // If it queued behind earlier jobs, so would all later ones, and a busy client would never return to the tick's batch.
-    const retries =
-      mayRunNow && !isFree && wanted.length > 0 && placementOf(this.#node, wanted[0].address).written === 1;
+    const retries = mayRunNow && !isFree && wanted.length > 0;
     if (place !== undefined && !retries) {
       submit(place === 'anywhere' ? undefined : place);
       return;

@@ -77,7 +77,7 @@ export function tombstoneOf({ values }: Held, { elementsSeen }: Applying): Writt
   const { kind, value } = collection;
   const seen =
     kind === COLLECTION ? collectionClock(value) : seenOfRows(decodeHead(value), elementsSeen?.() ?? new Map());
-  return { ...TOMBSTONE, value: encodeSeen(seen) };
+  return { tombstone: true, expiryMs: 0, value: encodeSeen(seen) };
 }
 
 /** All that the deletion of a many-row collection has seen. `rows` is the clock of its element rows. */

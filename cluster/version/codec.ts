@@ -208,7 +208,7 @@ export function objectFault(bytes: Buffer): string | undefined {
     const valueAt = at + SIBLING_HEADER_BYTES;
     at = valueAt + siblingValueBytes(bytes, at);
     if (bytes.length < at) return 'value is cut off';
-    const fault = flags > FLAG_TOMBSTONE ? valueFault(flags, bytes.subarray(valueAt, at)) : undefined;
+    const fault = flags > FLAG_TOMBSTONE ? valueFault(flags, partOf(bytes, valueAt, at)) : undefined;
     if (fault !== undefined) return fault;
   }
   return at === bytes.length ? undefined : 'bytes follow the object';

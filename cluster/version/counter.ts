@@ -165,22 +165,21 @@ export function epochCounterIn(bytes: Buffer, at: number): number {
 /** Why the value of a sibling is not a valid counter. Undefined if it is one, in its canonical form. */
 export function counterFault(value: Buffer): string | undefined {
   if (value.length === 0) return 'counter is cut off';
-  const header = 1 + value.readUInt8(0);
+  const header = 1 + value[0];
   if (value.length < header + HEADER_BYTES) return 'counter is cut off';
-  const scale = value.readUInt8(header);
-  if ((scale !== 0 && scale !== 17) || value.readUInt8(header + 1) > 1) return 'counter has unknown flags';
+  const scale = value[header];
+  if ((scale !== 0 && scale !== 17) || value[header + 1] > 1) return 'counter has unknown flags';
   for (const word of [header + 2 + ACTOR_BYTES, header + HEADER_BYTES - 8]) {
     if (readU64(value, word) > Number.MAX_SAFE_INTEGER) return 'counter has a time that is too large';
   }
   const baseAt = header + HEADER_BYTES;
   const totalsAt = unitsEnd(value, baseAt);
   if (value.length < totalsAt + 1) return 'counter is cut off';
-  let isInForm =
-    isInOneForm(value, baseAt) && (value.readUInt8(header + 1) === 1 || isZero(value, header + 2, EPOCH_BYTES));
+  let isInForm = isInOneForm(value, baseAt) && (value[header + 1] === 1 || isZero(value, header + 2, EPOCH_BYTES));
   let sum = readShortUnits(value, baseAt);
   let at = totalsAt + 1;
   let previousAt = -1;
-  const count = value.readUInt8(totalsAt);
+  const count = value[totalsAt];
   for (let left = count; left > 0; left--) {
     const addedAt = at + ACTOR_BYTES;
     const takenAt = unitsEnd(value, addedAt);

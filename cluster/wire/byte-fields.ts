@@ -1,4 +1,4 @@
-import { partOf, textOf } from '../short-bytes.js';
+import { allocBytes, copyBytes, partOf, textOf } from '../short-bytes.js';
 import { readU16, readU32, readU64, writeU32, writeU64 } from '../version/words.js';
 import { writeKey } from './messages.js';
 
@@ -9,7 +9,7 @@ export class FieldWriter {
 
   /** How many bytes are expected; or memory for them, if what is written is not needed after the next writer has it. */
   constructor(expected: number | Buffer = 256) {
-    this.#bytes = typeof expected === 'number' ? Buffer.allocUnsafe(expected) : expected;
+    this.#bytes = typeof expected === 'number' ? allocBytes(expected) : expected;
   }
 
   /** How many bytes were written. */
@@ -30,7 +30,8 @@ export class FieldWriter {
 
   u8(value: number): this {
     this.#reserve(1);
-    this.#length = this.#bytes.writeUInt8(value, this.#length);
+    if (value < 0 || value > 0xff) throw new RangeError(`${value} is not a u8`);
+    this.#bytes[this.#length++] = value;
     return this;
   }
 
@@ -42,7 +43,9 @@ export class FieldWriter {
 
   u32(value: number): this {
     this.#reserve(4);
-    this.#length = this.#bytes.writeUInt32LE(value, this.#length);
+    if (value < 0 || value > 0xffffffff) throw new RangeError(`${value} is not a u32`);
+    writeU32(this.#bytes, this.#length, value);
+    this.#length += 4;
     return this;
   }
 
@@ -55,18 +58,13 @@ export class FieldWriter {
 
   /** The length as a u32, then the bytes. */
   bytes(value: Uint8Array): this {
-    this.u32(value.length);
-    this.#reserve(value.length);
-    this.#bytes.set(value, this.#length);
-    this.#length += value.length;
-    return this;
+    return this.u32(value.length).raw(value);
   }
 
   /** Only the bytes, for a known length. */
   raw(value: Uint8Array): this {
     this.#reserve(value.length);
-    this.#bytes.set(value, this.#length);
-    this.#length += value.length;
+    this.#length = copyBytes(value, 0, value.length, this.#bytes, this.#length);
     return this;
   }
 

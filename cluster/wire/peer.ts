@@ -9,6 +9,7 @@ import type { PeerAddress } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
 import { type Address, NO_ADDRESS } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
+import { partOf } from '../short-bytes.js';
 import { lifeOf } from '../version/actor.js';
 import type { RowGroup } from '../version/row-group.js';
 import { FRAME_HEADER_BYTES } from './frames.js';
@@ -365,7 +366,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
         const handler = table.take(requestId, kind);
         if (handler === undefined) return table.replyFault(requestId, kind);
         this.measure(startUs);
-        handler.forwardReplied?.(this, bytes.subarray(start, end));
+        handler.forwardReplied?.(this, partOf(bytes, start, end));
         return undefined;
       }
       case DECLINED: {

@@ -1,5 +1,7 @@
 /** What a transaction costs the processors of the nodes that take part, and which messages it is charged for. */
+
 import { decodeQuestion } from '../../cluster/compat/lock-messages.js';
+import { decodeBatch } from '../../cluster/quorum/batches/batch-message.js';
 import { FrameDecoder } from '../../cluster/wire/frames.js';
 import { PUT, PUT_TOGETHER, QUERY } from '../../cluster/wire/messages.js';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';
@@ -36,6 +38,9 @@ export function costOfBytes({ lead, replica }: ServiceTimes, partitions: number)
         costUs += replica.key;
       };
       expectRowKeys({ expect, fetch: () => undefined }, bytes, start, end);
+    } else if (kind === QUERY && bytes[start] === QUERY_KIND.batch) {
+      const { rows } = decodeBatch(bytes.subarray(start + 1, end), partitions);
+      if (rows.length > 0) costUs += replica.part + rows.length * replica.key;
     } else if (kind === QUERY && bytes[start] === QUERY_KIND.transaction) {
       const question = decodeQuestion(bytes.subarray(start + 1, end), partitions);
       if (question.kind === 'take') costUs += lead.part / 2;

@@ -2,6 +2,7 @@
 import type { Histogram } from 'hdr-histogram-js';
 
 interface Buckets {
+  readonly subBucketHalfCountMagnitude: number;
   countsArrayIndex(value: number): number;
   getCountAtIndex(index: number): number;
   valueFromIndex(index: number): number;
@@ -15,4 +16,16 @@ export function eachCount(histogram: Histogram, take: (us: number, count: number
     const count = buckets.getCountAtIndex(index);
     if (count > 0) take(buckets.medianEquivalentValue(buckets.valueFromIndex(index)), count);
   }
+}
+
+/** Replaces the library's bucket lookup, which calls `Math.pow` and `Math.log2` for every value. Only for a lowest discernible value of 1. */
+export function withIntegerLookup(histogram: Histogram): Histogram {
+  return Object.assign(histogram, { countsArrayIndex });
+}
+
+/** HOT PATH. For values below 2^32. */
+function countsArrayIndex(this: Buckets, value: number): number {
+  const magnitude = this.subBucketHalfCountMagnitude;
+  const bucket = Math.max(31 - Math.clz32(value) - magnitude, 0);
+  return (bucket << magnitude) + (value >>> bucket);
 }

@@ -1,6 +1,6 @@
 import { build, type Histogram } from 'hdr-histogram-js';
 import type { LatencyRecorder } from '../../cluster/ports/latency.js';
-import { eachCount } from './histogram-counts.js';
+import { eachCount, withIntegerLookup } from './histogram-counts.js';
 import { INTERVAL_COUNT, LATENCY_US_MAX, SIGNIFICANT_DIGITS } from './limits.js';
 
 /** The recorded values of some period, in µs. */
@@ -28,13 +28,15 @@ const BUCKET_COUNT = Math.ceil(Math.log2(LATENCY_US_MAX)) + 1;
  * ArrayBuffer, and from then on V8 checks for that at every access to any buffer.
  */
 export function buildHistogram(counterBits: 32 | 64): Histogram {
-  return build({
-    bitBucketSize: counterBits,
-    autoResize: false,
-    lowestDiscernibleValue: 1,
-    highestTrackableValue: LATENCY_US_MAX,
-    numberOfSignificantValueDigits: SIGNIFICANT_DIGITS,
-  });
+  return withIntegerLookup(
+    build({
+      bitBucketSize: counterBits,
+      autoResize: false,
+      lowestDiscernibleValue: 1,
+      highestTrackableValue: LATENCY_US_MAX,
+      numberOfSignificantValueDigits: SIGNIFICANT_DIGITS,
+    }),
+  );
 }
 
 /** Summaries, with the state that they were made from. */

@@ -28,7 +28,7 @@ export interface ReceiptList {
   readonly firstId: number;
   readonly lastId: number;
   /** For each request: `id u64 | length u32 | reply`. An empty reply was too long. */
-  readonly bytes: Buffer;
+  bytes: Buffer;
 }
 
 export interface BatchContent {

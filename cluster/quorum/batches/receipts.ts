@@ -98,7 +98,8 @@ export class Receipts {
       entries.shift();
     }
     // A slice would keep the whole batch in memory.
-    entries.push({ list: { ...list, bytes: copyOf(list.bytes) }, isCommitted });
+    list.bytes = copyOf(list.bytes);
+    entries.push({ list, isCommitted });
     log.bytes += RECEIPT_OVERHEAD_BYTES + list.bytes.length;
     log.usedUs = this.node.world.clock.monotonicUs();
   }

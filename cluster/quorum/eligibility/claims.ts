@@ -27,6 +27,8 @@ export class ClaimIndex {
   readonly isEmpty: boolean;
   readonly #byPrefix = new Map<string, LiveClaim[]>();
   readonly #lengths: readonly number[];
+  /** The prefix that was looked up last. Comparing with it saves hashing a new string. */
+  #recent = '';
 
   constructor(claims: readonly LiveClaim[]) {
     this.isEmpty = claims.length === 0;
@@ -39,8 +41,10 @@ export class ClaimIndex {
   covering(key: string, placement: Placement): LiveClaim | undefined {
     for (const length of this.#lengths) {
       if (length > key.length || key[length - 1] !== SEPARATOR) continue;
-      const claims = this.#byPrefix.get(key.slice(0, length));
+      if (this.#recent.length !== length || !key.startsWith(this.#recent)) this.#recent = key.slice(0, length);
+      const claims = this.#byPrefix.get(this.#recent);
       if (claims === undefined) continue;
+      this.#recent = claims[0].prefix;
       for (const claim of claims) if (primaryOf(placement, claim.node) !== undefined) return claim;
     }
     return undefined;
