@@ -36,6 +36,7 @@ import type { QuorumDependencies } from './quorum/dependencies.js';
 import { Leads } from './quorum/eligibility/leads.js';
 import { answerOnBehalf, answerRelay, askAnyway } from './quorum/eligibility/relay.js';
 import { HedgeQueue } from './quorum/hedge.js';
+import { placementOf } from './quorum/key-placement.js';
 import { answerSameVersions } from './quorum/same-versions.js';
 import { WritesInFlight } from './quorum/writes-in-flight.js';
 import { reapingAgeMs } from './reaping/age.js';
@@ -523,6 +524,11 @@ export class ClusterNode {
   /** From now on this node runs the programs that others forward. */
   receivePrograms(decode: ProgramDecoder): void {
     this.#core.decodeProgram = decode;
+  }
+
+  /** Whether a command on the key runs at a leader, and its outcome can be recovered if the reply is lost. */
+  hasReceipts(address: Address): boolean {
+    return this.#upgrade.isOver && !this.strict.covers(address) && placementOf(this.#core.routing.quorum, address).written > 1;
   }
 
   /** Commits the jobs of this tick without waiting for its end. No job may be running. */

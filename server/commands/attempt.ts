@@ -18,7 +18,7 @@ export interface Attempt {
   readonly run: (within: Keys, isWaiting: boolean) => ReturnType<Program<Buffer | undefined>>;
   /** Gives back what it has taken, because the client has gone. Undefined: what it takes is not lost. */
   readonly putBack?: (keys: Keys) => void;
-  /** Its keys need not be read as one step, nor is anything lost if nobody hears of the answer. */
+  /** It needs no transaction: it only reads, or is one command whose reply cannot be lost. */
   readonly isApart?: boolean;
   /** If there was nothing: after how many ms there may be something even if nobody writes the keys. Infinite: never. */
   readonly againMs?: () => number;

@@ -3,6 +3,7 @@
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Timer } from '../../cluster/ports/timers.js';
 import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
+import type { Address } from '../../cluster/ring/address.js';
 import { partOf } from '../../cluster/short-bytes.js';
 import type { CollectionType } from '../../cluster/version/collection.js';
 import type { Outcome } from '../../cluster/waiting/line.js';
@@ -27,6 +28,8 @@ interface Waited {
   readonly type: CollectionType;
   /** Of consumers of streams, as a binary string. */
   readonly group?: string | undefined;
+  /** Whether an attempt on one key is a single command, which the key's leader can run. */
+  readonly isOneCommand?: boolean;
   /** 0: for ever. */
   readonly timeoutMs: number;
   /** Made anew for each attempt, as databases can be swapped meanwhile. `only`: those of its keys that may have something, as
@@ -119,13 +122,14 @@ class BlockingCommand {
     if (!this.#givesUp && connection.isClosed) this.#end();
   }
 
-  /** The keys that may have something, one after the other. A few are taken together, which is `undefined`. */
+  /** The keys that may have something, one after the other. `undefined`: all in one attempt. */
   #toTry(): Promise<readonly (ReadonlySet<string> | undefined)[]> {
     const { type, attempt } = this.#waited;
     const { addresses } = attempt();
     let left = addresses.length;
     // That a stream is there says nothing about new entries.
-    if (type === 'stream' || left <= TAKEN_UNREAD_MAX) return Promise.resolve([undefined]);
+    if (type === 'stream' || left === 1) return Promise.resolve([undefined]);
+    if (left <= TAKEN_UNREAD_MAX && !this.#popsAtLeader(addresses)) return Promise.resolve([undefined]);
     const mayHold: boolean[] = [];
     return new Promise((resolve) => {
       this.#keys.getTogether(addresses, (index, failure, object) => {
@@ -136,6 +140,11 @@ class BlockingCommand {
     });
   }
 
+  /** At the leader, pops share batches with pushes. A transaction would keep the keys locked for several round trips. */
+  #popsAtLeader(addresses: readonly Address[]): boolean {
+    return this.#waited.isOneCommand === true && addresses.every((address) => this.#server.node.hasReceipts(address));
+  }
+
   async #attempt(isWaiting: boolean, only?: ReadonlySet<string>): Promise<Outcome> {
     const { pause, clock } = this.#server;
     const connection = this.#connection;
@@ -143,10 +152,12 @@ class BlockingCommand {
     if (this.#givesUp || (isWaiting && pause.concerns(connection, true))) return 'gone';
     const beganUs = clock.monotonicUs();
     const attempt = this.#waited.attempt(only);
+    // A waiting client may disconnect, and only a transaction can then be rolled back.
+    const isApart = !isWaiting && attempt.addresses.length === 1 && this.#popsAtLeader(attempt.addresses);
     this.#isTrying = true;
     const result = await new Promise<Attempted>((resolve) => {
       const isWanted = (): boolean => !connection.hasGone;
-      attemptInTurn(this.#keys, attempt, { isWaiting, isWanted }, resolve);
+      attemptInTurn(this.#keys, isApart ? { ...attempt, isApart } : attempt, { isWaiting, isWanted }, resolve);
     });
     this.#isTrying = false;
     // Others of its keys may have something all the same.

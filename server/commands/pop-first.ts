@@ -82,7 +82,7 @@ function waitToPop(call: Call, keys: readonly Buffer[], pop: Pop, timeoutMs: num
     const some = only === undefined ? keys : keys.filter((key) => only.has(key.toString('latin1')));
     return popFirst(call, some, pop);
   };
-  attemptOrWait(call, { type: pop.type, timeoutMs, attempt, emptyReply: NULL_ARRAY });
+  attemptOrWait(call, { type: pop.type, isOneCommand: true, timeoutMs, attempt, emptyReply: NULL_ARRAY });
 }
 
 const lastAddresses = new WeakMap<ClientConnection, readonly Address[]>();

@@ -279,7 +279,7 @@ test.serial(
     t.is(await reply, bulks(keys[70] ?? '', 'a'));
     for (const index of [60, 3]) await pusher.ask(`RPUSH ${keys[index]} b`);
     t.is(await client.ask(`BRPOP ${keys.join(' ')} 0`), bulks(keys[3] ?? '', 'b'));
-    t.deepEqual(taken, [[keys[70]], [keys[3]]]);
+    t.deepEqual(taken, [[keys[70]]]);
   },
 );
 
@@ -294,4 +294,25 @@ test.serial('clients of several nodes whose keys overlap get each element once, 
   await pusher.ask(`RPUSH ${keys[4]} b c`);
   t.is(await two.reply, bulks(keys[4] ?? '', 'b'));
   t.is(await pusher.ask(`LRANGE ${keys[4]} 0 -1`), bulks('c'));
+});
+
+test.serial('a pop from lists that have elements takes from the first, and needs no transaction', async (t) => {
+  const [empty, second, third] = [freshKey(), freshKey(), freshKey()];
+  const pusher = await at(0).connect();
+  for (const key of [third, second]) await pusher.ask(`RPUSH ${key} 0 1 2`);
+  for (const index of [0, 1, 2]) {
+    const client = await at(index).connect();
+    const { counters } = at(index).server.node;
+    const before = counters.transactions;
+    t.is(await client.ask(`BLPOP ${empty} ${second} ${third} 0`), bulks(second, `${index}`));
+    t.is(counters.transactions, before);
+  }
+});
+
+test.serial('a client that repeats a wait on many keys in another database uses that database', async (t) => {
+  const [key, others] = [freshKey(), Array.from({ length: 20 }, freshKey).join(' ')];
+  const client = await at(0).connect();
+  t.is(await client.ask(`BLPOP ${others} ${key} 0.01`), NULL_ARRAY);
+  await client.ask(`SELECT 1\r\nRPUSH ${key} a`);
+  t.is(await client.ask(`BLPOP ${others} ${key} 0.01`), bulks(key, 'a'));
 });
