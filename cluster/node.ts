@@ -528,7 +528,11 @@ export class ClusterNode {
 
   /** Whether a command on the key runs at a leader, and its outcome can be recovered if the reply is lost. */
   hasReceipts(address: Address): boolean {
-    return this.#upgrade.isOver && !this.strict.covers(address) && placementOf(this.#core.routing.quorum, address).written > 1;
+    return (
+      this.#upgrade.isOver &&
+      !this.strict.covers(address) &&
+      placementOf(this.#core.routing.quorum, address).written > 1
+    );
   }
 
   /** Commits the jobs of this tick without waiting for its end. No job may be running. */

@@ -4,8 +4,9 @@ import type { Keys } from '../../cluster/executor/keys.js';
 import type { Timer } from '../../cluster/ports/timers.js';
 import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
 import type { Address } from '../../cluster/ring/address.js';
-import { partOf } from '../../cluster/short-bytes.js';
+import { hasSameBytes, partOf } from '../../cluster/short-bytes.js';
 import type { CollectionType } from '../../cluster/version/collection.js';
+import { SET_KEYS_MIN } from '../../cluster/waiting/limits.js';
 import type { Outcome } from '../../cluster/waiting/line.js';
 import type { Block } from '../net/client-state.js';
 import type { ClientConnection } from '../net/connection.js';
@@ -22,6 +23,9 @@ const INT64_MAX = 2 ** 63;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 /** Of more keys, it is read first which of them have something, and only such a key is taken. Most of those who wait for many find nothing. */
 const TAKEN_UNREAD_MAX = 8;
+
+/** Workers repeat their command. Copying hundreds of keys each time would burden the garbage collector. */
+const lastArguments = new WeakMap<ClientConnection, Buffer[]>();
 
 interface Waited {
   /** Of the keys. */
@@ -53,15 +57,22 @@ export function timeoutOf(argument: Buffer): number {
  * copies.
  */
 export function keptCall({ server, connection, slot, args }: Call): Call {
+  const last = lastArguments.get(connection);
+  const isRepeated = last?.length === args.length && last.every((arg, at) => hasSameBytes(arg, args[at]));
+  const own = isRepeated ? last : copiesOf(args);
+  if (args.length > SET_KEYS_MIN) lastArguments.set(connection, own);
+  slot.args = own;
+  return { server, connection, slot, args: own };
+}
+
+function copiesOf(args: readonly Buffer[]): Buffer[] {
   const memory = Buffer.allocUnsafeSlow(args.reduce((sum, { length }) => sum + length, 0));
   let end = 0;
-  const own = args.map((arg) => {
+  return args.map((arg) => {
     memory.set(arg, end);
     end += arg.length;
     return partOf(memory, end - arg.length, end);
   });
-  slot.args = own;
-  return { server, connection, slot, args: own };
 }
 
 /** Takes what is there, or waits. The client's later requests wait behind it. */

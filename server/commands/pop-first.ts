@@ -1,7 +1,6 @@
 /** Commands that remove elements from the first of several keys that has some, at once or when there are any. */
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
-import { isTextOf } from '../../cluster/short-bytes.js';
 import type { CollectionType } from '../../cluster/version/collection.js';
 import { SET_KEYS_MIN } from '../../cluster/waiting/limits.js';
 import type { ClientConnection } from '../net/connection.js';
@@ -60,7 +59,8 @@ export function poppingMany<End extends string>(
       run(call) {
         const wish = readMultiplePop(call.args, 1, ends);
         checkKeys(call, 2);
-        attemptOnce(call, popFirst(call, wish.keys, popOf(wish)), NULL_ARRAY);
+        const addresses = wish.keys.map((key) => call.connection.addressOf(key));
+        attemptOnce(call, popFirst(call, wish.keys, addresses, popOf(wish)), NULL_ARRAY);
       },
     },
     waiting: {
@@ -80,26 +80,29 @@ export function poppingMany<End extends string>(
 function waitToPop(call: Call, keys: readonly Buffer[], pop: Pop, timeoutMs: number): void {
   const attempt = (only?: ReadonlySet<string>): Attempt => {
     const some = only === undefined ? keys : keys.filter((key) => only.has(key.toString('latin1')));
-    return popFirst(call, some, pop);
+    return popFirst(call, some, addressesOf(call.connection, some), pop);
   };
   attemptOrWait(call, { type: pop.type, isOneCommand: true, timeoutMs, attempt, emptyReply: NULL_ARRAY });
 }
 
-const lastAddresses = new WeakMap<ClientConnection, readonly Address[]>();
+const lastAddresses = new WeakMap<ClientConnection, { keys: readonly Buffer[]; addresses: readonly Address[] }>();
 
-/** A worker names the same keys again and again. If they are many it gets the same array, so they are hashed and encoded once. */
+/** For the buffers of `keptCall`. A repeated command with many keys gets the same array, so they are hashed and encoded once. */
 function addressesOf(connection: ClientConnection, keys: readonly Buffer[]): readonly Address[] {
   const last = lastAddresses.get(connection);
-  const isSame = ({ key }: Address, at: number): boolean => isTextOf(key, keys[at], 0, keys[at].length);
-  if (last?.length === keys.length && last[0].db === connection.addressOf(keys[0]).db && last.every(isSame))
-    return last;
+  const isSame = last?.keys.length === keys.length && last.keys.every((key, at) => key === keys[at]);
+  if (isSame && last.addresses[0].db === connection.addressOf(keys[0]).db) return last.addresses;
   const addresses = keys.map((key) => connection.addressOf(key));
-  if (keys.length >= SET_KEYS_MIN) lastAddresses.set(connection, addresses);
+  if (keys.length >= SET_KEYS_MIN) lastAddresses.set(connection, { keys, addresses });
   return addresses;
 }
 
-function popFirst({ connection, slot }: Call, keys: readonly Buffer[], { command, reply, undo }: Pop): Attempt {
-  const addresses = addressesOf(connection, keys);
+function popFirst(
+  { slot }: Call,
+  keys: readonly Buffer[],
+  addresses: readonly Address[],
+  { command, reply, undo }: Pop,
+): Attempt {
   const { resp } = slot.out;
   let putBack: Attempt['putBack'];
   function* run(within: Keys, isWaiting: boolean): Steps<Buffer | undefined> {
