@@ -49,17 +49,17 @@ export function readShortUnits(bytes: Buffer, at: number): number {
 
 /** Where the number at `at` ends. If it is cut off, that is beyond the end of the bytes. */
 export function unitsEnd(bytes: Buffer, at: number): number {
-  return at >= bytes.length ? at + 1 : at + 1 + (bytes.readUInt8(at) & MAGNITUDE_BYTES_MAX);
+  return at >= bytes.length ? at + 1 : at + 1 + (bytes[at] & MAGNITUDE_BYTES_MAX);
 }
 
 export function isNegative(bytes: Buffer, at: number): boolean {
-  return (bytes.readUInt8(at) & NEGATIVE) !== 0;
+  return (bytes[at] & NEGATIVE) !== 0;
 }
 
 /** Whether the complete number at `at` is in the form that `writeUnits` writes. */
 export function isInOneForm(bytes: Buffer, at: number): boolean {
   const end = unitsEnd(bytes, at);
-  return end === at + 1 ? !isNegative(bytes, at) : bytes.readUInt8(end - 1) !== 0;
+  return end === at + 1 ? !isNegative(bytes, at) : bytes[end - 1] !== 0;
 }
 
 function safeMagnitude(bytes: Buffer, start: number, end: number): number {
