@@ -34,6 +34,7 @@ import type { Store } from './ports/store.js';
 import type { World } from './ports/world.js';
 import type { QuorumDependencies } from './quorum/dependencies.js';
 import { Leads } from './quorum/eligibility/leads.js';
+import { CLAIM } from './quorum/eligibility/limits.js';
 import { answerOnBehalf, answerRelay, askAnyway } from './quorum/eligibility/relay.js';
 import { HedgeQueue } from './quorum/hedge.js';
 import { placementOf } from './quorum/key-placement.js';
@@ -280,6 +281,12 @@ export class ClusterNode {
         memberCount: () => membership.members().length,
         evicts: () => this.evictor.policy !== 'noeviction',
         owedTo: (id) => this.hints.owedTo(id),
+        hasHeavyKeys: (prefix) => {
+          const { elements } = this.replica;
+          const isHeavy = (owner: Address): boolean =>
+            (elements.knownSummary(owner)?.count ?? CLAIM.heavyRows) >= CLAIM.heavyRows;
+          return elements.owners().some((owner) => owner.key.startsWith(prefix) && isHeavy(owner));
+        },
       },
       () => this.#core.leading,
     );

@@ -120,6 +120,8 @@ export class Executor {
   submitProgram(job: Job, after: QueuePosition | undefined): QueuePosition {
     if (job.request === undefined) this.around.quorum.counters.transactions++;
     this.around.quorum.leads.noteProgram(job.keys);
+    if (job.keys.length === 1 || job.request !== undefined)
+      this.around.quorum.leads.noteJob(job.keys[0].address, job.request !== undefined);
     let group = after instanceof ProgramGroup ? after : this.#groupFor(job);
     while (!group.takesMore) {
       if (group.state === 'ended') group = group.next ?? this.#groupFor(job);

@@ -102,6 +102,7 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
       quorum.replica.load(address, { loaded: () => this.#startLoaded() });
       return;
     }
+    if (this.asked === 0) quorum.leads.noteJob(address, false);
     this.asked ||= quorum.hybridClock.next();
     if (isHere) {
       this.runHere();

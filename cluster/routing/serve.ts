@@ -61,6 +61,7 @@ export function runAtLeader(
 ): void {
   const { address, again, asked, change, ticket } = request;
   node.quorum.hybridClock.observe(asked);
+  if (origin !== undefined) node.quorum.leads.noteJob(address, true);
   // Commands that may have run already are answered like any operation whose outcome is unknown.
   const commands = again ? undefined : commandsOf(change);
   const job = commands === undefined ? updateJob(request, answer) : commandsJob(node, address, commands, answer);

@@ -17,6 +17,7 @@ export class FirstLeads implements KnowsLeads {
   readonly out = new Set<NodeId>();
 
   readonly lastIn = 1;
+  readonly noteJob = () => undefined;
 
   isInEpoch(): boolean {
     return !this.#isOut;

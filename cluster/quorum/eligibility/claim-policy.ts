@@ -7,6 +7,7 @@ import type { NodeId } from '../../ring/ring.js';
 import { type LiveClaim, SEPARATOR } from './claims.js';
 import type { KnowsLeads, ProgramKey } from './knows-leads.js';
 import { CLAIM } from './limits.js';
+import { PrefixTraffic } from './prefix-traffic.js';
 
 export interface ClaimDependencies {
   readonly self: NodeId;
@@ -15,6 +16,8 @@ export interface ClaimDependencies {
   readonly placementOf: (address: Address) => Placement;
   /** Whether every node understands claims. */
   readonly isUpgraded: () => boolean;
+  /** Whether this replica has a collection of `CLAIM.heavyRows` under the prefix. */
+  readonly hasHeavyKeys: (prefix: string) => boolean;
   readonly strict: () => { covers(address: Address): boolean; overlaps(prefix: string): boolean };
 }
 
@@ -31,6 +34,11 @@ export class ClaimPolicy {
   /** Both by prefix: the keys of a frequent program, and the last use of an own claim. */
   readonly #candidates = new Map<string, readonly Address[]>();
   #usedMs = new Map<string, number>();
+  readonly #traffic = new PrefixTraffic();
+  /** When each prefix was last considered because of its traffic. It stays here while it is claimed for that reason. */
+  readonly #consideredMs = new Map<string, number>();
+  #jobs = 0;
+  #trafficEndMs = 0;
   #nowMs = 0;
   #windowEndMs = 0;
   #nextChangeMs = 0;
@@ -39,6 +47,22 @@ export class ClaimPolicy {
     private readonly around: ClaimDependencies,
     private readonly leads: Claimant,
   ) {}
+
+  /** HOT PATH. */
+  noteJob(address: Address, isReceived: boolean): void {
+    if (++this.#jobs < CLAIM.sampleEvery) return;
+    this.#jobs = 0;
+    const placement = this.around.placementOf(address);
+    const prefix = address.key.slice(0, address.key.indexOf(SEPARATOR) + 1);
+    if (prefix === '' || prefix.length > CLAIM.keyBytesMax || !placement.isPrimary || !this.around.isUpgraded()) return;
+    const claim = this.leads.claimOn(placement, address);
+    if (claim !== undefined && (claim.node !== this.around.self || claim.prefix !== prefix)) return;
+    if (claim !== undefined && !isReceived) this.#usedMs.set(prefix, this.#nowMs);
+    this.#traffic.add(
+      prefix,
+      isReceived ? 'received' : this.leads.leadOf(placement, address)?.peer ? 'forwarded' : 'local',
+    );
+  }
 
   /** HOT PATH. */
   noteProgram(keys: readonly ProgramKey[]): void {
@@ -67,12 +91,14 @@ export class ClaimPolicy {
       this.#windowEndMs = nowMs + CLAIM.windowMs;
     }
     const { claimed, isWhole } = this.leads;
-    if (nowMs < this.#nextChangeMs || claimed.length + this.#candidates.size === 0) return;
+    if (nowMs < this.#nextChangeMs) return;
+    const busy = nowMs < this.#trafficEndMs ? [] : this.#reviewTraffic(nowMs, claimed);
+    if (claimed.length + this.#candidates.size + busy.length === 0) return;
     const usedMs = (prefix: string): number => this.#usedMs.get(prefix) ?? nowMs;
     const kept = claimed.filter((prefix) => nowMs - usedMs(prefix) < CLAIM.idleMs && this.#isAllowed(prefix));
-    const added = [...this.#candidates]
-      .filter(([prefix, keys]) => isWhole && this.#isAllowed(prefix) && this.#wouldHelp(keys))
-      .map(([prefix]) => prefix)
+    const ofPrograms = [...this.#candidates].filter(([, keys]) => this.#wouldHelp(keys)).map(([prefix]) => prefix);
+    const added = [...new Set([...ofPrograms, ...busy])]
+      .filter((prefix) => isWhole && this.#isAllowed(prefix))
       .slice(0, CLAIM.perNodeMax - kept.length);
     this.#candidates.clear();
     this.#usedMs = new Map(kept.map((prefix) => [prefix, usedMs(prefix)]));
@@ -81,6 +107,20 @@ export class ClaimPolicy {
     this.around.counters.prefix_claims += added.length;
     this.around.counters.prefix_releases += claimed.length - kept.length;
     this.leads.setClaims([...kept, ...added]);
+  }
+
+  /** Returns the prefixes to claim, and marks as idle those that other origins now use more. Each is considered at most once in `idleMs`. */
+  #reviewTraffic(nowMs: number, claimed: readonly string[]): string[] {
+    const considered = this.#consideredMs;
+    const { own, shared } = this.#traffic.take();
+    this.#trafficEndMs = nowMs + CLAIM.changeMs;
+    for (const [prefix, ms] of considered)
+      if (nowMs - ms > CLAIM.idleMs && !claimed.includes(prefix)) considered.delete(prefix);
+    for (const prefix of shared)
+      if (considered.has(prefix) && claimed.includes(prefix)) this.#usedMs.set(prefix, Number.NEGATIVE_INFINITY);
+    const fresh = own.filter((prefix) => this.leads.isWhole && !considered.has(prefix) && !claimed.includes(prefix));
+    for (const prefix of fresh) considered.set(prefix, nowMs);
+    return fresh.filter((prefix) => !this.around.hasHeavyKeys(prefix));
   }
 
   /** Whether no claim covers the keys, they have several leaders, and a claim would move one of them here. */

@@ -27,6 +27,8 @@ export interface KnowsLeads {
   noteProgram(keys: readonly ProgramKey[]): void;
   /** HOT PATH. Whether that node is known to be ineligible. */
   isOut(id: NodeId): boolean;
+  /** HOT PATH. Counts a job of an own client, or one that another origin has sent, towards prefix claims. */
+  noteJob(address: Address, isReceived: boolean): void;
   /** This node's epoch: the number of its latest period of eligibility. */
   readonly lastIn: number;
   /** Whether this node is still eligible in that epoch. */

@@ -170,6 +170,10 @@ export class Leads implements KnowsLeads {
     this.#policy.noteProgram(keys);
   }
 
+  noteJob(address: Address, isReceived: boolean): void {
+    this.#policy.noteJob(address, isReceived);
+  }
+
   /** The prefixes that this node claims. */
   get claimed(): string[] {
     return this.#standings.claimsOf(this.around.self).map(({ prefix }) => prefix);

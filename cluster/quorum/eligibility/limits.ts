@@ -35,6 +35,12 @@ export const CLAIM = {
   programs: 16,
   windowMs: 4_000,
   sameKeys: 3,
+  /** One job in `sampleEvery` is counted. A prefix needs `samplesMin` within `changeMs`, and `ownTimes` more from own clients than from other nodes. */
+  sampleEvery: 7,
+  samplesMin: 32,
+  ownTimes: 10,
+  /** A collection with this many rows takes too long to load at a new leader. */
+  heavyRows: 10_000,
   /** These bound the memory for counting programs. */
   countedMax: 1_024,
   keyBytesMax: 256,

@@ -139,3 +139,32 @@ test('claims are limited in rate and number', async (t) => {
   t.is((await claimedAfter(node, CLAIM.changeMs / 4)).length, 1);
   t.is((await claimedAfter(node)).length, CLAIM.perNodeMax);
 });
+
+function runJobs(node: LeadingNode, prefix: string, local: number, forwarded: number, received: number): void {
+  const [own, other] = [node.keyIn(SLOT_OF_OWN, prefix), node.keyIn(SLOT_OF_PEER, prefix)];
+  for (let at = 0; at < local; at++) node.leads.noteJob(own, false);
+  for (let at = 0; at < forwarded; at++) node.leads.noteJob(other, false);
+  for (let at = 0; at < received; at++) node.leads.noteJob(own, true);
+}
+
+test('the only origin of a busy prefix claims it, releases it when others send more, and then waits', async (t) => {
+  const node = await caughtUp();
+  runJobs(node, 'user:1:', 200, 400, 0);
+  t.deepEqual(await claimedAfter(node, 3 * CLAIM.changeMs), ['user:']);
+  runJobs(node, 'user:1:', 200, 400, 400);
+  t.deepEqual(await claimedAfter(node, 3 * CLAIM.changeMs), ['user:']);
+  runJobs(node, 'user:1:', 100, 200, 600);
+  t.deepEqual(await claimedAfter(node, 3 * CLAIM.changeMs), []);
+  runJobs(node, 'user:1:', 200, 400, 0);
+  t.deepEqual(await claimedAfter(node, 3 * CLAIM.changeMs), []);
+});
+
+test('no claim for a prefix with several origins, few jobs, one key, routed clients or a heavy collection', async (t) => {
+  const node = await caughtUp();
+  runJobs(node, 'shared:', 200, 400, 200);
+  runJobs(node, 'quiet:', 100, 100, 0);
+  runJobs(node, 'single:', 0, 600, 0);
+  runJobs(node, 'routed:', 600, 0, 0);
+  runJobs(node, 'heavy:', 200, 400, 0);
+  t.deepEqual(await claimedAfter(node, 3 * CLAIM.changeMs), []);
+});

@@ -73,6 +73,7 @@ export class LeadingNode {
         keyspaces: new Keyspaces([ROW, { ...ROW, prefix: 'with:weak:', r: 1 }]),
         counters: this.counters,
         isUpgraded: () => true,
+        hasHeavyKeys: (prefix) => prefix === 'heavy:',
         strict: () => ({ covers: () => this.isStrict, overlaps: () => this.isStrict }),
         writersMin: W,
         memberCount: () => nodes,

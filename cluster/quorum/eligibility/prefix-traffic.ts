@@ -1,0 +1,26 @@
+/** Finds the key prefixes whose jobs nearly all come from this node's clients, and those for which that has ended. Pure. */
+import { CLAIM } from './limits.js';
+
+/** A job of an own client that runs here or at another leader, or a job from another origin. */
+type JobRoute = 'local' | 'forwarded' | 'received';
+
+export class PrefixTraffic {
+  #samples = new Map<string, Record<JobRoute, number>>();
+
+  add(prefix: string, route: JobRoute): void {
+    const counts = this.#samples.get(prefix) ?? { local: 0, forwarded: 0, received: 0 };
+    counts[route]++;
+    if (this.#samples.size < CLAIM.countedMax) this.#samples.set(prefix, counts);
+  }
+
+  /** Judges the samples since the last call. The keys that this node leads already show how much other origins send. */
+  take(): { readonly own: string[]; readonly shared: string[] } {
+    const [own, shared]: string[][] = [[], []];
+    for (const [prefix, { local, forwarded, received }] of this.#samples) {
+      if (forwarded >= CLAIM.samplesMin && local > (received + 1) * CLAIM.ownTimes) own.push(prefix);
+      if (received >= CLAIM.samplesMin && received > local) shared.push(prefix);
+    }
+    this.#samples = new Map();
+    return { own, shared };
+  }
+}
