@@ -15,7 +15,7 @@ import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import type { RoutingDependencies } from './dependencies.js';
-import { ANSWERS_MEMORY_BYTES } from './limits.js';
+import { ANSWERS_MEMORY_BYTES, PROGRAM_OFFERS_MAX } from './limits.js';
 import type { RequestOutcome } from './open-requests.js';
 import { NO_REPLY, PROGRAMS, type ProgramResult, programResults } from './program-message.js';
 
@@ -27,6 +27,7 @@ export async function forwardPrograms(
   node: RoutingDependencies,
   leader: Peer,
   jobs: readonly ProgramJob[],
+  offers = 1,
 ): Promise<void> {
   const { forwarding, openRequests, quorum } = node;
   const sentUs = quorum.world.clock.monotonicUs();
@@ -63,6 +64,10 @@ export async function forwardPrograms(
     quorum.counters.transactions_sent++;
     jobs[at].end(outcome !== 'unknown' && jobs[at].portable?.takesReply(outcome) ? undefined : UNKNOWN);
   }
+  // Running them here takes remote locks, which would make a slow leader decline even more.
+  const left = jobs.filter(({ state }) => state !== 'ended');
+  const mayOffer = results.length > 0 && offers < PROGRAM_OFFERS_MAX && results.every((it) => it.status !== 'unsuited');
+  if (left.length > 0 && mayOffer && leader.reachable()) await forwardPrograms(node, leader, left, offers + 1);
 }
 
 function readResults({ quorum }: RoutingDependencies, body: Buffer): readonly ProgramResult[] {

@@ -5,6 +5,8 @@ import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 export const RUNS_MAX = 3;
 /** How often a put is offered to all possible coordinators while each of them declines it. */
 export const ROUNDS_MAX = 3;
+/** How often a program is offered to a leader that declines it, before it runs at its origin. */
+export const PROGRAM_OFFERS_MAX = 8;
 /** With less time to start a put, coordinators would decline it too often because of ordinary delays. */
 export const PUT_DEADLINE_MS_MIN = 20;
 

@@ -2,6 +2,7 @@
 import test from 'ava';
 import type { PortableProgram } from '../../cluster/executor/jobs.js';
 import type { RunWithin } from '../../cluster/executor/keys.js';
+import { BUSY_MS } from '../../cluster/executor/limits.js';
 import { toRead } from '../../cluster/executor/locked-key.js';
 import type { Session } from '../../cluster/routing/session.js';
 import { DB } from './row-name.js';
@@ -103,4 +104,18 @@ test.serial("the client's next put replaces what its forwarded program has writt
   t.is(await story.end(forward(undefined, (session) => put(session, key, 'next'))), 'at the leader');
   await story.pass(SETTLED_MS);
   t.deepEqual(await story.read(origin, key), ['next']);
+});
+
+test.serial('a program that a slow leader has declined is offered again', async (t) => {
+  const { story, key, leader, origin, forward } = await begin();
+  // Together they take longer than a forwarded program waits, but none makes the key busy.
+  const occupy = (times: number): unknown =>
+    story.transact(leader, [key], async () => {
+      if (times > 1) occupy(times - 1);
+      await story.later(BUSY_MS * 0.6);
+    });
+  occupy(2);
+  await story.pass(10);
+  t.is(await story.end(forward()), 'at the leader');
+  t.deepEqual(await story.read(origin, key), ['1']);
 });
