@@ -2,7 +2,8 @@
  * Moves a collection from one row to many. The rows are written first, and the header commits with the rest of its batch. Until then
  * readers see the old value, whichever node fails.
  *
- * - Elements that were committed before keep their dots (`conversion.ts`). Their rows state nothing new, so they may arrive in any order.
+ * - Elements that were committed before keep their dots (`conversion.ts`). Their rows commit with the header if possible: left behind
+ *   by a crash, they could bring back elements that are removed before the next growth.
  * - Elements of the running batch are written *ahead* (`version/rows-ahead.ts`). Only their own header makes them visible.
  */
 
@@ -61,12 +62,14 @@ export interface Growing {
   elements(): Iterable<Element>;
   /** Further elements of the batch. */
   readonly deferred: Iterable<Element>;
+  /** How many rows each replica can store in one step with the header. */
+  readonly rowsWithHeaderMax: number;
 }
 
 export interface Grown {
   readonly head: LargeHead;
   /** Rows to commit with the header. They may delete what only the running batch has removed. */
-  readonly deletions: readonly FinalRow[];
+  readonly rows: readonly FinalRow[];
   /** The names of the rows, if they are few. */
   readonly rowNames: readonly string[] | undefined;
 }
@@ -99,7 +102,12 @@ export class Growth {
     const added = addedElements(growing, committed.size === 0 ? undefined : keptNames);
     // Lists and streams are in that order already.
     const ordered = ElementRuns.of(type) === undefined ? await inOrderOfRows(added, () => this.#pause()) : added;
-    let rowNames: string[] | undefined = [];
+    const withHeader = kept.length + deletions.length <= growing.rowsWithHeaderMax ? kept.splice(0) : [];
+    const converted = withHeader.map((each) => ({
+      address: address.element(each.name),
+      object: rowOfElement(each, clock),
+    }));
+    let rowNames: string[] | undefined = withHeader.map(({ name }) => name);
     const steps = function* (): Generator<RowPut[], void> {
       for (const some of inParts(kept, ROWS_AT_ONCE)) yield convertedRows(address, some, clock);
       yield* rowsAhead(address, type, ordered, ahead);
@@ -108,7 +116,7 @@ export class Growth {
       if (rowNames === undefined || rowNames.length + rows.length > GROWN_ELEMENTS_MAX) rowNames = undefined;
       else for (const row of rows) rowNames.push(elementName(row.address));
     });
-    return unwritten ?? { head: { type, hidden, grownFrom: clock }, deletions, rowNames };
+    return unwritten ?? { head: { type, hidden, grownFrom: clock }, rows: [...converted, ...deletions], rowNames };
   }
 
   /** Joins a one-row sibling with the stored rows. Resolves to the header that replaces both siblings. */

@@ -30,7 +30,8 @@ import {
   confirmAtReplica,
   hasWitness,
 } from '../quorum/batches/batch-write.js';
-import { placementOf, unreachableQuorum } from '../quorum/key-placement.js';
+import { isPrimary, placementOf, unreachableQuorum } from '../quorum/key-placement.js';
+import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 import { beforeWriting, mayHaveWritten, SharedOutcome } from '../quorum/outcome.js';
 import { durabilityAlone, storeAlone } from '../quorum/put-alone.js';
 import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
@@ -60,8 +61,8 @@ export class Commit implements BatchListener {
   readonly #checks: CommitChecks;
   /** Whether a replica may have applied the batch although none has said so. */
   #mayBeApplied = false;
-  /** Whether every job has one key, so that no rows need to be written together. */
-  readonly #isSeparable: boolean;
+  /** Whether no rows need to be written together: every job has one key, and no header depends on rows of the batch. */
+  #isSeparable: boolean;
   readonly #commandCount: number;
   /** The final rows, each with the leader of its key. */
   readonly #rows: (FinalRow & Pick<Slot, 'leader'>)[] = [];
@@ -189,8 +190,8 @@ export class Commit implements BatchListener {
 
   readonly done: Done = (failure) => {
     const isUndecided = this.#mayBeApplied && failure !== undefined;
-    // Before this node leads again, the replicas complete what they have accepted.
-    if (isUndecided) this.batch.around.quorum.leads.wasRefused();
+    // The end of this epoch makes each replica complete the batch, or refuse it for good, before any node leads its keys again.
+    if (isUndecided) this.batch.around.quorum.leads.stepBack();
     this.ended(this.#checks.end(isUndecided && !mayHaveWritten(failure) ? UNDECIDED : failure));
   };
 
@@ -404,6 +405,7 @@ export class Commit implements BatchListener {
     const keepsDots = batch.strict === undefined && before?.kind === COLLECTION;
     const source = slot.leaderRows ?? large.localRows(address);
     const growth = new Growth(quorum, source, batch.strict?.rowsAhead(address) ?? source, () => batch.keepAlive());
+    const isOneStep = batch.remote === undefined && isPrimary(quorum, address) && hasWitness(quorum, address);
     const growing: Growing = {
       address,
       type: type.name,
@@ -413,6 +415,7 @@ export class Commit implements BatchListener {
       hiddenBefore: hiddenBy(key.object, slot.nowMs) ?? new Map(),
       elements: () => live.each(),
       deferred: live.deferred ?? [],
+      rowsWithHeaderMax: isOneStep ? GROUP_ROWS_MAX - this.#rows.length - 1 : 0,
     };
     const grown = await growth.grow(growing, slot.nextDot());
     if ('code' in grown || slot.isFlushed) return 'code' in grown ? grown : undefined;
@@ -426,7 +429,8 @@ export class Commit implements BatchListener {
     if (failure !== undefined || slot.object === null) return failure;
     if (grown.rowNames !== undefined && source.isLocal) large.noteGrown(address, grown.rowNames);
     if (slot.remoteLeader === undefined) large.agreement.note(address);
-    for (const deletion of grown.deletions) this.#rows.push({ ...deletion, leader: slot.leader });
+    if (isOneStep && grown.rows.length > 0) this.#isSeparable = false;
+    for (const row of grown.rows) this.#rows.push({ ...row, leader: slot.leader });
     this.#rows.push({ address, object: slot.object, leader: slot.leader });
     return undefined;
   }

@@ -20,7 +20,7 @@ export const COMPARED_MAX = 5;
 /** For how long transactions keep keys that another node is to lead, and how long that one waits for all that is under way. */
 export const HAND_OVER_MS = 1_000;
 export const HAND_OVER_MS_MAX = 5_000;
-/** For how long others lead the keys of a node whose store fails. */
+/** For how long others lead the keys of a node whose store fails, or whose batch is undecided. */
 export const STEP_BACK_MS = 2_000;
 /** A node that is back leads again after this time: its new links may not last. */
 export const COME_IN_MS = 300;

@@ -73,6 +73,7 @@ async function growAndJoin(side: Side, sibling: Collection): Promise<{ grown: El
     clock,
     committed: clock,
     keyClock: clockIn(side.object),
+    rowsWithHeaderMax: 0,
     hiddenBefore: new Map(),
     elements: () => elements,
     deferred: [],
