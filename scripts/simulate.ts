@@ -8,6 +8,7 @@
  *   npm run simulate -- --faults join,leave,forget,replace,kill
  *   npm run simulate -- --only strict --seeds 100 only strict keys, under faults that overlap
  *   npm run simulate -- --only leads --seeds 100  only transfers, appends, increments and locks, while nodes join, leave and are away
+ *   npm run simulate -- --only once --seeds 10000 short runs that check exactly-once effects around faults
  *   npm run simulate -- --nodes 100              ten minutes of light load: a few clients read and write all along, about
  *                                                a dozen requests a second; a few nodes join, leave and crash
  *

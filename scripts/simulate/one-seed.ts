@@ -1,5 +1,6 @@
 import { simulateCollections } from '../../test/simulation/collections.js';
 import { simulateLeads } from '../../test/simulation/leads.js';
+import { simulateOnce } from '../../test/simulation/once.js';
 import { simulateRising } from '../../test/simulation/rising.js';
 import { type SimulationOptions, type SimulationResult, simulate } from '../../test/simulation/simulation.js';
 import { simulateStrict } from '../../test/simulation/strict.js';
@@ -14,7 +15,7 @@ const SEEDS_A_TRANSFER = 8;
 const SEEDS_A_COLLECTION = 32;
 const SEEDS_OF_LEADS = 4;
 
-const ALONE = { leads: simulateLeads, strict: simulateStrict };
+const ALONE = { leads: simulateLeads, once: simulateOnce, strict: simulateStrict };
 
 /**
  * All runs of a seed: under faults of every kind, and, unless some were chosen, under short pauses, where reads show the last

@@ -97,7 +97,7 @@ finds(
   'an actor that is used again after its memory was lost is found to lose writes',
   {
     ...QUIET_KEYS_AND_KILLS,
-    firstSeed: 7_006,
+    firstSeed: 7_014,
     tampering: {
       world: (machine, world) => ({
         ...world,

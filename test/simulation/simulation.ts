@@ -72,7 +72,7 @@ export interface SimulationOptions {
   readonly tampering?: Tampering;
   readonly print?: (line: string) => void;
   /** Of all runs of a seed (`scripts/simulate/one-seed.ts`) this one alone. */
-  readonly only?: 'leads' | 'strict';
+  readonly only?: 'leads' | 'once' | 'strict';
 }
 
 export interface SimulationResult {

@@ -7,7 +7,7 @@ import { decodeHead } from '../../cluster/version/large-collection.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { BUSY_MS } from './busy.js';
 import type { Machine } from './machine.js';
-import { Story } from './story.js';
+import { type Asked, add, Story } from './story.js';
 
 const NODES = 3;
 const ONE_ROW_ELEMENTS_MAX = 4;
@@ -149,4 +149,30 @@ test.serial('a collection that grows gets the second clock in its header only af
   for (const key of [before, after]) {
     for (const machine of story.machines) t.is(await story.run(machine, 'HLEN', key), `:${ONE_ROW_ELEMENTS_MAX + 1}`);
   }
+});
+
+test.serial('transfers take effect once and whole while the last old node dies and the upgrade ends', async (t) => {
+  t.timeout(BUSY_MS);
+  const { story } = await previousCluster();
+  const [old, ...upgraded] = story.machines;
+  for (const machine of upgraded) await restart(story, machine, VERSION_MAX);
+  const [from, to] = [story.keyLedBy(old), story.keyLedBy(upgraded[0])];
+  const transfers: Asked<string>[] = [];
+  for (let step = 0; step < 60; step++) {
+    const transfer = story.transact(upgraded[step % 2], [from, to], async (within) => {
+      add(within, from, -1);
+      add(within, to, 1);
+    });
+    transfers.push(transfer);
+    await story.pass(2);
+    if (step !== 5) continue;
+    old.crash('process');
+    old.options = { ...old.options, protocolVersionMax: VERSION_MAX };
+    old.start();
+  }
+  t.deepEqual(story.machines.map(formatOf), Array(NODES).fill(DISK_FORMAT));
+  await story.pass(DETECTION_MS);
+  t.deepEqual(new Set(transfers.map(({ answer }) => answer)), new Set(['done']));
+  t.deepEqual(await story.readEverywhere(from), Array(NODES).fill('-60'));
+  t.deepEqual(await story.readEverywhere(to), Array(NODES).fill('60'));
 });

@@ -1,0 +1,345 @@
+/** Staged histories of the commit protocol. One that names a rule runs a second time without that rule, and must then fail. */
+
+import assert from 'node:assert/strict';
+import test from 'ava';
+import { BUSY_MS } from './busy.js';
+import { MUTATIONS } from './commit-mutations.js';
+import { COMMIT_MS, CommitStage, call, LARGE, SMALL, X, Y, Z } from './commit-stage.js';
+import { add } from './story.js';
+
+const IN_DOUBT = 'OutcomeUnknown';
+/** Until a silent node has been replaced. */
+const NOTICED_MS = 2_500;
+
+interface Setting {
+  readonly nodes?: number;
+  readonly durability?: 'fsync' | 'fsync-one';
+  readonly needs?: keyof typeof MUTATIONS;
+}
+
+function history(title: string, { nodes, durability, needs }: Setting, play: (s: CommitStage) => Promise<void>): void {
+  test.serial(title, async (t) => {
+    t.timeout(BUSY_MS);
+    await t.notThrowsAsync(play(await CommitStage.begin(nodes, durability)));
+  });
+  if (needs === undefined) return;
+  test.serial(`that history fails without ${needs}`, async (t) => {
+    t.timeout(BUSY_MS);
+    const stage = await CommitStage.begin(nodes, durability);
+    MUTATIONS[needs](t);
+    const { actual, expected } = await t.throwsAsync(play(stage), { instanceOf: assert.AssertionError });
+    t.log(`${actual} instead of ${expected}`);
+  });
+}
+
+history('an increment sees a SET that its leader lacks', { needs: 'the version check of written keys' }, async (s) => {
+  await s.setUnseenBy(s.leader);
+  assert.equal(await s.run(s.leader, 'incrby', Z, '1'), '6');
+  await s.endsWith({ [Z]: '6' });
+});
+
+history('a refused run leaves nothing in cached lists', { needs: 'the version check of read-only keys' }, async (s) => {
+  await s.setUnseenBy(s.leader);
+  const copied = s.story.transact(s.leader, [Z, SMALL, LARGE], async (within) => {
+    const value = await call(within, 'get', Z);
+    for (const list of [SMALL, LARGE]) {
+      if (value === '1') await call(within, 'LPOP', list);
+      await call(within, 'RPUSH', list, value);
+    }
+  });
+  assert.equal(await s.reply(copied), 'done');
+  await s.endsWith({ [SMALL]: 'a b 5', [LARGE]: 'a b c d e f 5' });
+});
+
+history('jobs that share a refused batch or wait behind it take effect once', {}, async (s) => {
+  await s.setUnseenBy(s.leader);
+  const pop = (list: string) => s.story.command(s.second, 'LPOP', list);
+  const asked = [s.story.command(s.second, 'incrby', Z, '1'), pop(SMALL), pop(LARGE)];
+  await s.story.pass(COMMIT_MS);
+  asked.push(pop(SMALL), pop(LARGE));
+  for (const [at, reply] of [...'6aabb'].entries()) assert.equal(await s.reply(asked[at]), reply);
+  await s.endsWith({ [LARGE]: 'c d e f' });
+});
+
+history('a batch that one replica accepts commits once, and reaches the one that refused it', {}, async (s) => {
+  await s.setUnseenBy(s.leader, s.second);
+  const asked = s.story.transact(s.leader, [X, Z], async (within) =>
+    add(within, X, Number(await call(within, 'get', Z))),
+  );
+  assert.equal(await s.reply(asked), 'done');
+  await s.story.pass(20 * COMMIT_MS);
+  assert(s.hasSame(s.third, s.leader, X));
+  await s.endsWith({ [X]: '2', [Z]: '5' });
+});
+
+for (const leaderDies of [false, true]) {
+  history(
+    `one replica refuses, the other applies and dies${leaderDies ? ', then the leader' : ''}: in doubt, whole, and never rerun`,
+    leaderDies ? {} : { needs: 'a new actor after an undecided batch' },
+    async (s) => {
+      await s.setUnseenBy(s.leader, s.second);
+      s.story.delay(s.second, s.leader, NOTICED_MS);
+      let runs = 0;
+      const asked = s.story.transact(s.leader, [X, Y, Z], async (within) => {
+        runs++;
+        for (const key of [X, Y]) add(within, key, 10);
+      });
+      await s.story.pass(COMMIT_MS);
+      s.second.crash('process');
+      s.reset(s.second, s.leader);
+      assert.equal(await s.reply(asked), IN_DOUBT);
+      if (leaderDies) s.leader.crash('process');
+      s.leader.start();
+      await s.story.pass(2 * NOTICED_MS);
+      assert.equal(await s.run(s.leader, 'incrby', X, '100'), '101');
+      await s.endsWith({ [X]: '111', [Y]: '11' });
+      assert.equal(runs, 1);
+    },
+  );
+}
+
+history(
+  'an undecided batch cannot succeed after its leader has gone on',
+  { nodes: 4, needs: 'a new epoch after an undecided batch' },
+  async (s) => {
+    const [origin] = s.others;
+    await s.setUnseenBy(s.leader, s.second);
+    s.story.delay(s.third, s.second, 500);
+    const [releaseReport, releaseBatch] = [s.hold(s.second, 'outcome'), s.hold(s.second)];
+    s.story.command(origin, 'incrby', Z, '1');
+    const first = s.story.command(origin, 'LPOP', LARGE);
+    await s.story.pass(COMMIT_MS);
+    s.reset(s.leader, s.second);
+    const next = s.story.command(s.leader, 'LPOP', LARGE);
+    await s.story.pass(400);
+    releaseBatch();
+    releaseReport();
+    assert.notEqual(await s.reply(first), await s.reply(next));
+  },
+);
+
+history(
+  'a batch that reached no replica does not return with its leader',
+  { needs: 'the leader writing last' },
+  async (s) => {
+    for (const replica of [s.second, s.third]) s.hold(replica);
+    const asked = s.story.command(s.third, 'incrby', X, '1');
+    await s.story.pass(COMMIT_MS);
+    s.leader.crash('process');
+    assert.equal(await s.reply(asked), '2');
+    await s.endsWith({ [X]: '2' });
+  },
+);
+
+for (const [list, rest] of [
+  [SMALL, 'b'],
+  [LARGE, 'b c d e f'],
+]) {
+  history(
+    `the leader dies after one replica accepted a pop of ${list}: the original reply`,
+    list === SMALL ? { needs: 'receipts' } : {},
+    async (s) => {
+      const asked = await s.acceptedOnlyBy(s.third, s.second, 'LPOP', list);
+      s.leader.crash('process');
+      assert.equal(await s.reply(asked), 'a');
+      await s.endsWith({ [list]: rest });
+    },
+  );
+}
+
+history(
+  'that replica stalls until the others have gone on: in doubt',
+  { needs: 'distrust of a tail after a lost epoch' },
+  async (s) => {
+    const asked = await s.acceptedOnlyBy(s.third, s.third, 'LPOP', SMALL);
+    s.third.freeze(3 * NOTICED_MS * 1_000);
+    s.leader.crash('process');
+    s.leader.start();
+    await s.story.pass(2 * NOTICED_MS);
+    assert.equal(await s.run(s.second, 'LPOP', SMALL), 'a');
+    assert.equal(await s.reply(asked), IN_DOUBT);
+    await s.endsWith({ [SMALL]: 'b' });
+  },
+);
+
+history(
+  'that replica restarts: in doubt',
+  { durability: 'fsync', needs: 'distrust of a restarted node' },
+  async (s) => {
+    const asked = await s.acceptedOnlyBy(s.third, s.second, 'incrby', X, '1');
+    s.leader.crash('power');
+    s.third.crash('process');
+    s.third.start();
+    assert.equal(await s.reply(asked), IN_DOUBT);
+    await s.endsWith({ [X]: '2' });
+  },
+);
+
+history(
+  'W replicas have a dead leader’s batch before the next one leads',
+  { needs: 'tail completion before a hand-over' },
+  async (s) => {
+    await s.acceptedOnlyBy(s.third, s.leader, 'incrby', X, '1');
+    s.leader.crash('process');
+    assert.equal(await s.run(s.second, 'incrby', Y, '1'), '2');
+    s.third.crash('process');
+    s.leader.start();
+    await s.story.pass(2 * NOTICED_MS);
+    assert.equal(await s.run(s.second, 'incrby', X, '1'), '3');
+  },
+);
+
+history('a batch survives although its leader stalls, is replaced and returns', {}, async (s) => {
+  const asked = await s.acceptedOnlyBy(s.third, s.second, 'incrby', X, '1');
+  s.leader.freeze(NOTICED_MS * 1_000);
+  assert.equal(await s.reply(asked), '2');
+  assert.equal(await s.run(s.second, 'incrby', X, '1'), '3');
+  assert.equal(await s.run(s.leader, 'incrby', X, '1'), '4');
+  await s.endsWith({ [X]: '4' });
+});
+
+history('a batch of a replaced leader is refused', { needs: 'the epoch check' }, async (s) => {
+  const releases = [s.hold(s.second), s.hold(s.third)];
+  s.story.command(s.leader, 'LPOP', LARGE);
+  await s.story.pass(COMMIT_MS);
+  s.leader.crash('process');
+  assert.equal(await s.run(s.second, 'LLEN', LARGE), ':6');
+  for (const release of releases) release();
+  await s.endsWith({ [LARGE]: 'a b c d e f' });
+});
+
+history('a batch arrives after its request was sent again', { nodes: 4, needs: 'the fence at replicas' }, async (s) => {
+  const releases = [s.hold(s.second), s.hold(s.third)];
+  const asked = s.story.command(s.others[0], 'incrby', X, '1');
+  await s.story.pass(COMMIT_MS);
+  s.reset(s.others[0], s.leader);
+  await s.story.pass(COMMIT_MS);
+  for (const release of releases) release();
+  assert.equal(await s.reply(asked), '2');
+  await s.endsWith({ [X]: '2' });
+});
+
+history('a request arrives after it was sent again', { needs: 'the fence at the leader' }, async (s) => {
+  const peer = s.second.node?.peers.get(s.leader.id);
+  assert(peer !== undefined);
+  const forward = peer.forwardTogether.bind(peer);
+  peer.forwardTogether = ([request], body) => {
+    const late = Buffer.from(body);
+    peer.forwardTogether = forward;
+    request.failed(peer, 'timeout');
+    void s.story.later(5 * COMMIT_MS).then(() => forward([{ forwardReplied() {}, failed() {} }], late));
+  };
+  assert.equal(await s.run(s.second, 'incrby', X, '1'), '2');
+  await s.endsWith({ [X]: '2' });
+});
+
+history(
+  'the leader and a fallback are cut off, and commit: in doubt',
+  { nodes: 5, needs: 'reports from all members' },
+  async (s) => {
+    const [fallback, origin] = s.others;
+    for (const replica of [s.second, s.third]) s.hold(replica);
+    const asked = s.story.command(origin, 'incrby', X, '1');
+    await s.story.pass(COMMIT_MS);
+    for (const one of [s.leader, fallback]) for (const other of [s.second, s.third, origin]) s.story.cut(one, other);
+    await s.until(() => s.story.holds(fallback, X));
+    assert.equal(await s.reply(asked), IN_DOUBT);
+    await s.endsWith({ [X]: '2' });
+  },
+);
+
+history('both other primaries die with a batch in flight: it commits through fallbacks', { nodes: 5 }, async (s) => {
+  for (const replica of [s.second, s.third]) s.hold(replica);
+  const asked = s.story.command(s.others[0], 'incrby', X, '1');
+  await s.story.pass(COMMIT_MS);
+  for (const replica of [s.second, s.third]) replica.crash('process');
+  assert.equal(await s.reply(asked), '2');
+  assert.equal(await s.run(s.others[0], 'incrby', X, '1'), '3');
+  await s.endsWith({ [X]: '3' });
+});
+
+history(
+  'a leader dies after ordinary puts: in doubt',
+  { nodes: 4, needs: 'the announcement of ordinary puts' },
+  async (s) => {
+    // A leader whose store lags sends no rows in batches.
+    Object.defineProperty(s.leader.node?.replica, 'takesAtOnce', { value: false });
+    s.story.delay(s.leader, s.others[0], NOTICED_MS);
+    const asked = s.story.command(s.others[0], 'incrby', X, '1');
+    await s.story.pass(COMMIT_MS);
+    s.leader.crash('process');
+    s.reset(s.leader, s.others[0]);
+    assert.equal(await s.reply(asked), IN_DOUBT);
+    await s.endsWith({ [X]: '2' });
+  },
+);
+
+for (const runner of ['the leader', 'a node that is no replica']) {
+  history(
+    `with fsync-one a transaction at ${runner} survives a power loss everywhere`,
+    { nodes: 4, durability: 'fsync-one' },
+    async (s) => {
+      const asked = s.story.transact(runner === 'the leader' ? s.leader : s.others[0], [X], async (within) =>
+        add(within, X, 1),
+      );
+      assert.equal(await s.reply(asked), 'done');
+      for (const machine of s.story.machines) machine.crash('power');
+      await s.endsWith({ [X]: '2' });
+    },
+  );
+}
+
+history('a leader dies while a list grows: an element popped before the next growth stays popped', {}, async (s) => {
+  const replicas = [s.second, s.third];
+  s.story.command(s.leader, 'RPUSH', SMALL, ...'xyz');
+  // It has read the key, and has not written yet.
+  await s.story.pass(0.75);
+  for (const replica of replicas) s.story.delay(s.leader, replica, 10 * COMMIT_MS);
+  await s.story.pass(COMMIT_MS);
+  s.leader.crash('process');
+  for (const replica of replicas) s.reset(s.leader, replica);
+  assert.equal(await s.run(s.second, 'LPOP', SMALL), 'a');
+  assert.equal(await s.run(s.second, 'RPUSH', SMALL, ...'cdef'), ':5');
+  await s.endsWith({ [SMALL]: 'b c d e f' });
+});
+
+history('a flood of SETs at every replica starves no job', {}, async (s) => {
+  const flood = async (): Promise<void> => {
+    for (const machine of s.story.machines) s.story.set(machine, Z, '5');
+    await s.story.pass(0.25);
+  };
+  await flood();
+  const reader = s.story.transact(s.leader, [X, Z], async (within) => add(within, X, 1));
+  const unrelated = s.story.command(s.second, 'incrby', Y, '1');
+  for (let round = 0; round < 200 && !(reader.answer && unrelated.answer); round++) await flood();
+  assert.deepEqual([reader.answer, unrelated.answer], ['done', '2']);
+  await s.endsWith({ [X]: '2', [Y]: '2' });
+});
+
+history('a pipeline of pushes keeps its order while the leader dies and returns', {}, async (s) => {
+  const session = s.third.node?.openSession();
+  assert(session !== undefined);
+  const elements = Array.from({ length: 60 }, (_, at) => String(at));
+  for (const [at, element] of elements.entries()) {
+    void call(session, 'RPUSH', SMALL, element);
+    await s.story.pass(at < 20 ? 0.4 : 2);
+    if (at === 10) s.leader.crash('process');
+    if (at === 25) s.leader.start();
+  }
+  await s.endsWith({ [SMALL]: `a b ${elements.join(' ')}` });
+});
+
+for (const role of ['leader', 'second', 'third'] as const) {
+  history(`a primary (${role}) is starved of CPU for five seconds: late replies, no errors`, {}, async (s) => {
+    const asked = [];
+    for (const ms of [300, 900, 1_200, 700, 1_900]) {
+      for (const origin of s.story.machines)
+        if (origin !== s[role]) asked.push(s.story.command(origin, 'incrby', X, '1'));
+      await s.story.pass(0.75);
+      s[role].freeze(ms * 1_000);
+      await s.story.pass(ms);
+    }
+    for (const each of asked) assert.match(await s.reply(each), /^\d+$/);
+    await s.endsWith({ [X]: String(1 + asked.length) });
+  });
+}

@@ -1,0 +1,66 @@
+/** Each of these removes one rule of the commit protocol until the test ends. */
+
+import type { ExecutionContext } from 'ava';
+import { CommitChecks } from '../../cluster/executor/commit-checks.js';
+import { LOG } from '../../cluster/memory/waiters.js';
+import { BatchReplica } from '../../cluster/quorum/batches/batch-replica.js';
+import { BatchSender } from '../../cluster/quorum/batches/batch-sender.js';
+import { RECEIPT_MS } from '../../cluster/quorum/batches/limits.js';
+import { Receipts } from '../../cluster/quorum/batches/receipts.js';
+import { Leads } from '../../cluster/quorum/eligibility/leads.js';
+import { Replica } from '../../cluster/replica/replica.js';
+import { OpenRequests } from '../../cluster/routing/open-requests.js';
+import { IGNORE_RESULT } from '../../cluster/wire/ignore-result.js';
+import { breaks } from './breaks.js';
+
+const { refusal } = BatchReplica.prototype;
+const { send } = BatchSender.prototype;
+const { begin, report } = Receipts.prototype;
+const { reportOf } = OpenRequests.prototype;
+
+export const MUTATIONS = {
+  'the version check of written keys': (t) =>
+    breaks(t, BatchReplica.prototype, 'refusal', function (this: BatchReplica, leader, batch) {
+      return refusal.call(this, leader, batch, batch.reads);
+    }),
+  'the version check of read-only keys': (t) =>
+    breaks(t, BatchReplica.prototype, 'refusal', function (this: BatchReplica, leader, batch, checks) {
+      return refusal.call(
+        this,
+        leader,
+        batch,
+        checks.filter((key) => !batch.reads.includes(key)),
+      );
+    }),
+  'the epoch check': (t) =>
+    breaks(t, BatchReplica.prototype, 'refusal', function (this: BatchReplica, leader, batch, checks) {
+      return refusal.call(this, leader, { ...batch, epoch: Number.POSITIVE_INFINITY }, checks);
+    }),
+  'the leader writing last': (t) =>
+    breaks(t, BatchSender.prototype, 'send', function (this: BatchSender, peers, content, ...rest) {
+      for (const { address, object } of content.rows) this.node.replica.merge(address, object, LOG, IGNORE_RESULT);
+      send.call(this, peers, content, ...rest);
+    }),
+  receipts: (t) => breaks(t, Receipts.prototype, 'keep', () => undefined),
+  'the fence at replicas': (t) => breaks(t, Receipts.prototype, 'isFenced', () => false),
+  'the fence at the leader': (t) =>
+    breaks(t, Receipts.prototype, 'begin', function (this: Receipts, request) {
+      begin.call(this, request);
+      return true;
+    }),
+  'reports from all members': (t) =>
+    breaks(t, OpenRequests.prototype, 'reportOf', async function (this: OpenRequests, peer, ticket) {
+      const outcome = await reportOf.call(this, peer, ticket);
+      return peer !== ticket.leader && peer?.reachable() === false ? 'not run' : outcome;
+    }),
+  'distrust of a restarted node': (t) =>
+    breaks(t, Receipts.prototype, 'report', async function (this: Receipts, ...query) {
+      const outcome = await report.apply(this, query);
+      return outcome.kind === 'none' ? { ...outcome, knownMs: RECEIPT_MS } : outcome;
+    }),
+  'tail completion before a hand-over': (t) => breaks(t, BatchReplica.prototype, 'completeTails', () => []),
+  'distrust of a tail after a lost epoch': (t) => breaks(t, Leads.prototype, 'isInEpoch', () => true),
+  'the announcement of ordinary puts': (t) => breaks(t, CommitChecks.prototype, 'announce', async () => undefined),
+  'a new actor after an undecided batch': (t) => breaks(t, Replica.prototype, 'mintAnew', () => undefined),
+  'a new epoch after an undecided batch': (t) => breaks(t, Leads.prototype, 'stepBack', Leads.prototype.wasRefused),
+} satisfies Record<string, (t: ExecutionContext) => void>;

@@ -1,0 +1,32 @@
+/** Looks into a node that should be idle. */
+
+import type { SessionDependencies } from '../../cluster/routing/session.js';
+import type { Machine } from './machine.js';
+import { DB } from './row-name.js';
+
+function partsOf({ node }: Machine): SessionDependencies | undefined {
+  return node && Reflect.get(node.openSession(), 'routing');
+}
+
+/** Whether the node sends batches, is eligible, and knows that no node has missed a write. */
+export function isCaughtUp(machine: Machine): boolean {
+  const parts = partsOf(machine);
+  if (parts === undefined || !Reflect.get(parts.openRequests, 'batches').isOn()) return false;
+  const { leads } = parts.quorum;
+  return leads.isInEpoch(leads.lastIn) && leads.areAllWhole;
+}
+
+/** What the node still holds for requests that have ended. */
+export function leaksAt(machine: Machine): string[] {
+  const [{ node, host }, parts] = [machine, partsOf(machine)];
+  if (node === undefined || parts === undefined) return [];
+  const [peer] = node.peers.values();
+  const probe = parts.openRequests.open(peer, node.openSession().addressOf(DB, Buffer.of()), 0);
+  if (probe !== undefined) probe.isClosed = true;
+  const held = {
+    'a lock': !parts.table.isEmpty,
+    'a write in flight': node.writes.bytes !== 0,
+    'a ticket': probe?.confirmed !== probe?.id,
+  };
+  return Object.entries(held).flatMap(([what, isHeld]) => (isHeld ? `leak: ${host} still has ${what}` : []));
+}

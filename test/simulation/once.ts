@@ -1,0 +1,231 @@
+/**
+ * Exactly-once effects. Clients at all nodes send short bursts around the start and the end of each fault, and never resend. What was
+ * acknowledged must have taken effect once, what was refused never, and the rest at most once.
+ */
+
+import type { Failure } from '../../cluster/failure.js';
+import type { Session } from '../../cluster/routing/session.js';
+import { Changes } from './changes.js';
+import { runCommand } from './command.js';
+import type { LeadsOptions, LeadsResult } from './leads.js';
+import { isCaughtUp, leaksAt } from './leaks.js';
+import type { Machine } from './machine.js';
+import { increments, ONE_ROW_ELEMENTS_MAX, type OnceLoad, queue, racingSets, type Send } from './once-loads.js';
+import { Prng } from './prng.js';
+import { DB } from './row-name.js';
+import { ROW, SmallCluster } from './small-cluster.js';
+
+/** With `one fault` the clients of the other nodes get no error. Only with `overlapping faults` can a key have two leaders. */
+const SCENES = ['one fault', 'overlapping faults', 'one fault', 'ring change', 'overlapping faults'] as const;
+const FAULTS = {
+  'one fault': ['crash', 'stall'],
+  'ring change': ['join', 'leave'],
+  'overlapping faults': ['crash', 'crash', 'stall', 'stall', 'split', 'split', 'delay', 'reset', 'join', 'leave'],
+} as const;
+/** Unnoticed, around the time after which a node counts as down, and well beyond it. */
+const FAULT_MS = [20, 700, 1_100, 1_500, 2_500];
+const BURST_US = 6_000;
+const BURST_STEPS = 3;
+const POLL_US = 100_000;
+const PATIENCE_US = 60_000_000;
+
+export function simulateOnce({ seed, print }: Pick<LeadsOptions, 'seed' | 'print'>): Promise<LeadsResult> {
+  return new OnceRun(seed, print).run();
+}
+
+class OnceRun {
+  readonly #random: Prng;
+  readonly #scene: (typeof SCENES)[number];
+  readonly #faults: readonly (typeof FAULTS)['overlapping faults'][number][];
+  readonly #small: SmallCluster;
+  readonly #changes: Changes;
+  readonly #loads: readonly OnceLoad[];
+  readonly #isSynced: boolean;
+  readonly #hasSets: boolean;
+  readonly #clients: Promise<void>[] = [];
+  #victim: Machine | undefined;
+  #awaited = 'the start';
+  #done = 0;
+
+  constructor(seed: number, print: LeadsOptions['print']) {
+    const random = new Prng(seed);
+    this.#random = random;
+    this.#scene = SCENES[seed % SCENES.length];
+    const length = this.#scene === 'overlapping faults' ? random.between(2, 3) : 1;
+    this.#faults = Array.from({ length }, () => random.pick(FAULTS[this.#scene]));
+    this.#isSynced = random.chance(0.3);
+    this.#hasSets = random.chance(0.4);
+    this.#small = new SmallCluster({
+      nodes: random.pick(this.#faults.includes('leave') ? [4, 5] : [3, 3, 4, 5]),
+      random,
+      jitterUs: random.pick([200, 2_000]),
+      isElastic: this.#faults.includes('join') || this.#faults.includes('leave'),
+      keyspaces: [{ ...ROW, durability: this.#isSynced ? 'fsync' : 'log' }],
+      smallElementsMax: ONE_ROW_ELEMENTS_MAX,
+      print,
+    });
+    const { cluster, machines, scheduler, trace } = this.#small;
+    this.#changes = new Changes(random.fork(), { cluster, scheduler, trace, losses: { mayLose: () => false } });
+    // One hash tag, so that the keys share batches and a fault hits many operations.
+    const send = this.#send;
+    this.#loads = [
+      increments(send, '{k}count'),
+      queue(send, '{k}list', random.pick([1, ONE_ROW_ELEMENTS_MAX, 2 * ONE_ROW_ELEMENTS_MAX])),
+      random.chance(0.5)
+        ? increments(send, '{k}to', random.pick(['{k}from', `from${seed}`]))
+        : queue(send, `list${seed}`, random.pick([1, 2 * ONE_ROW_ELEMENTS_MAX])),
+      ...(this.#hasSets ? [racingSets(send, '{k}set', random.pick(machines))] : []),
+    ];
+  }
+
+  async run(): Promise<LeadsResult> {
+    const { machines, scheduler, trace, violations } = this.#small;
+    trace.line('run', `${this.#scene}: ${this.#faults.join(', ')}, on ${machines.length} nodes`);
+    for (const machine of machines) machine.start();
+    let isOver = false;
+    void this.#play().then(() => {
+      isOver = true;
+    });
+    await scheduler.run(2 * PATIENCE_US, () => isOver);
+    if (!isOver) violations.push(`stuck: waited in vain for ${this.#awaited}`);
+    return { violations, events: scheduler.executed, done: this.#done, recent: trace.recent(), traceHash: trace.hash };
+  }
+
+  async #play(): Promise<void> {
+    const small = this.#small;
+    const isSettled = (): boolean =>
+      this.#changes.left().length === 0 && small.cluster.isWhole() && small.machines.every(isCaughtUp);
+    while (!isSettled()) await this.#sleep(POLL_US);
+    for (const load of this.#loads) await load.prepare?.(small.machines[0]);
+    this.#burst();
+    await Promise.all(this.#faults.map((_, at) => this.#fault(at)));
+    this.#awaited = 'the cluster to settle';
+    while (!isSettled()) await this.#sleep(POLL_US);
+    this.#burst();
+    this.#awaited = 'replies';
+    await Promise.all(this.#clients);
+    // What two leaders have written takes time to meet.
+    const isOrdered = this.#scene !== 'overlapping faults';
+    await this.#expectNone(() => this.#judge(isOrdered), isOrdered ? 0 : PATIENCE_US);
+    await this.#expectNone(async () => small.machines.flatMap(leaksAt), PATIENCE_US / 2);
+  }
+
+  async #expectNone(find: () => Promise<string[]>, withinUs: number): Promise<void> {
+    let found = await find();
+    for (let us = POLL_US; found.length > 0 && 2 * us < withinUs; us *= 2) {
+      await this.#sleep(us);
+      found = await find();
+    }
+    this.#small.violations.push(...found);
+  }
+
+  async #judge(isOrdered: boolean): Promise<string[]> {
+    const found: string[] = [];
+    const read = async (...words: readonly string[]): Promise<string> => {
+      const { reply } = await this.#send(this.#random.pick(this.#small.machines), ...words);
+      if (reply === undefined) found.push(`unreadable: ${words[1]}`);
+      return reply ?? '';
+    };
+    for (const load of this.#loads) found.push(...(await load.violations(read, isOrdered)));
+    return found;
+  }
+
+  async #fault(at: number): Promise<void> {
+    const random = this.#random;
+    const { cluster, machines, trace } = this.#small;
+    const primaries = cluster.primariesOf('{k}', 3);
+    const victim = random.pick([primaries[0], random.pick(primaries), random.pick(machines)]);
+    if (at > 0 && random.chance(0.4)) {
+      await this.#sleep(random.pick(FAULT_MS) * 1_000);
+      this.#burst();
+    }
+    await this.#sleep(random.below(BURST_US));
+    const kind = this.#faults[at];
+    const forUs = kind === 'join' || kind === 'leave' ? random.below(POLL_US) : random.pick(FAULT_MS) * 1_000;
+    const other = random.pick(machines.filter((machine) => machine !== victim));
+    this.#victim = victim;
+    trace.line('run', `${kind} of ${victim.host} (and ${other.host}) for ${forUs} µs`);
+    if (kind === 'crash') victim.crash(this.#isSynced ? 'power' : 'process');
+    else if (kind === 'stall') victim.freeze(forUs);
+    else if (kind === 'split') this.#split(random.pick([[victim], [victim, other]]), forUs);
+    else if (kind === 'delay') cluster.network.stall(other.host, victim.host, forUs);
+    else if (kind === 'reset') cluster.network.reset(other.host, victim.host);
+    else if (kind === 'join') this.#changes.join();
+    else this.#changes.leave(victim);
+    await this.#sleep(forUs);
+    victim.start();
+    await this.#sleep(random.below(random.pick([BURST_US, 4 * POLL_US])));
+    this.#burst();
+  }
+
+  #split(side: readonly Machine[], forUs: number): void {
+    const { machines, network } = this.#small.cluster;
+    for (const other of machines.filter((machine) => !side.includes(machine))) {
+      for (const { host } of side) {
+        network.stall(host, other.host, forUs);
+        network.stall(other.host, host, forUs);
+      }
+    }
+  }
+
+  #burst(): void {
+    const random = this.#random;
+    const client = async (machine: Machine): Promise<void> => {
+      for (let step = 0; step < BURST_STEPS; step++) {
+        await this.#sleep(random.below(BURST_US / BURST_STEPS));
+        if (machine.node !== undefined) await random.pick(this.#loads).step(machine, random);
+      }
+    };
+    const { machines } = this.#small;
+    for (const machine of [...machines, random.pick(machines)]) this.#clients.push(client(machine));
+  }
+
+  readonly #send: Send = (machine, ...words) =>
+    new Promise((resolve) => {
+      const { scheduler, trace, violations } = this.#small;
+      const sentUs = scheduler.nowUs;
+      const ended = (answer: Failure | string | undefined): void => {
+        const [reply, failure] = typeof answer === 'string' ? [answer, undefined] : [undefined, answer];
+        const line = `${words.join(' ')} (sent at ${sentUs} µs): ${JSON.stringify(answer)}`;
+        trace.line(machine.host, line);
+        // A batch is in doubt if one replica refuses it because of a `SET`, and the other is silent.
+        const isExcused = machine === this.#victim || (this.#hasSets && failure?.code === 'OutcomeUnknown');
+        if (reply !== undefined) this.#done++;
+        else if (this.#scene === 'one fault' && !isExcused) violations.push(`error: ${machine.host}: ${line}`);
+        resolve({ reply, failure, sentUs, endedUs: scheduler.nowUs });
+      };
+      const run = words[0] === 'transfer' ? transfer : runCommand;
+      const isUp = this.#small.ask<Failure | string>(
+        machine,
+        (session, answer) => run(session, words, (failure, reply) => answer(failure ?? reply)),
+        ended,
+      );
+      if (!isUp) ended(undefined);
+    });
+
+  #sleep(us: number): Promise<void> {
+    return new Promise((resolve) => void this.#small.scheduler.after(us, undefined, resolve));
+  }
+}
+
+/** The reply is the new value of `to`. */
+function transfer(
+  session: Session,
+  [, from, to, amount]: readonly string[],
+  done: Parameters<typeof runCommand>[2],
+): void {
+  let [refusal, balance]: Parameters<typeof done> = [undefined, ''];
+  session.transact(
+    [from, to].map((key) => ({ address: session.addressOf(DB, Buffer.from(key)), reads: true })),
+    (within, end) =>
+      runCommand(within, ['incrby', from, `-${amount}`], (first) =>
+        runCommand(within, ['incrby', to, amount], (second, reply) => {
+          // As in `EXEC`, one command can fail while the other takes effect.
+          refusal = (first ?? second) && { code: 'OutcomeUnknown', reason: 'a command of the transfer failed' };
+          balance = reply;
+          end();
+        }),
+      ),
+    (failure) => done(failure ?? refusal, balance),
+  );
+}
