@@ -7,6 +7,7 @@ import { encodeReceipts, type TrackedRequest } from '../quorum/batches/receipts.
 import { unreachableQuorum } from '../quorum/key-placement.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
+import type { Peer } from '../wire/peer.js';
 import type { Batch } from './batch.js';
 import type { Job } from './job.js';
 import { LEADER_GONE, NOT_LEADER } from './locked-key.js';
@@ -29,6 +30,12 @@ export class CommitChecks {
   /** Whether another node must confirm something before the batch may write ordinary puts. */
   get arePending(): boolean {
     return this.batch.unread.length > 0 || (this.#tracked.length > 0 && !this.#isAnnounced);
+  }
+
+  /** Whether all origins would ask this node for receipts. They may not have heard of one that has just joined. */
+  isWitness({ id }: Peer): boolean {
+    const { leads } = this.batch.around.quorum;
+    return !this.#tracked.some(({ peersKnown }) => leads.isNewerPeer(id, peersKnown));
   }
 
   contentWith(rows: readonly FinalRow[], storage: BatchContent['storage']): BatchContent {
@@ -61,7 +68,13 @@ export class CommitChecks {
     const receipts = encodeReceipts(this.#tracked, false);
     return (
       unreachableQuorum(quorum, address) ??
-      this.failureOf(await confirmAtReplica(batches, batches.witnessesOf(address), { ...EMPTY_BATCH, receipts }))
+      this.failureOf(
+        await confirmAtReplica(
+          batches,
+          batches.witnessesOf(address, (peer) => this.isWitness(peer)),
+          { ...EMPTY_BATCH, receipts },
+        ),
+      )
     );
   }
 

@@ -158,7 +158,7 @@ export class Commit implements BatchListener {
     const storage = this.#isBulk ? 'bulk' : this.#isSeparable ? 'separable' : 'whole';
     const content = isReplicated ? this.#checks.contentWith(this.#rows, storage) : undefined;
     const route = content && batches.routeOf(content);
-    if (content !== undefined && route !== undefined) {
+    if (content !== undefined && route?.peers.every((peer) => this.#checks.isWitness(peer)) === true) {
       batch.outlastTick();
       batch.locks.workingSinceUs = undefined;
       if (this.#rows.length > 0) new BatchWrite(batches, route, content, this).start();

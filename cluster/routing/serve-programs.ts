@@ -103,6 +103,7 @@ export function answerPrograms(node: RoutingDependencies, decodeProgram: Program
     const { confirmed, counter, programs } = message;
     const notAfterUs = quorum.world.clock.monotonicUs() + forwarding.lateness.leftUs(origin, stamp);
     quorum.hybridClock.observe(counter);
+    const peersKnown = quorum.leads.peersKnownTo(origin);
     const jobs: ReceivedJob[] = [];
     // A job that waits for a lock delays the replies of all others.
     const timer = quorum.world.timers.every(BUSY_MS, () => {
@@ -121,7 +122,7 @@ export function answerPrograms(node: RoutingDependencies, decodeProgram: Program
       const client = jobs.at(first)?.client ?? new RemoteClient();
       const job = new ReceivedJob(node, client, decodeProgram(request), done);
       const end = (): void => receipts.end(tracked);
-      const tracked: TrackedRequest = { origin, id, confirmed, end, writeReply: (to) => to.raw(job.reply) };
+      const tracked: TrackedRequest = { origin, id, confirmed, peersKnown, end, writeReply: (to) => to.raw(job.reply) };
       jobs.push(job);
       [job.request, job.mayNeedMore, job.notAfterUs] = [tracked, mayNeedMore, notAfterUs];
       const leader = executor.soleLeader(job.keys);

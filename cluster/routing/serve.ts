@@ -79,6 +79,7 @@ class TrackedJob implements TrackedRequest {
     readonly origin: NodeId,
     readonly id: number,
     readonly confirmed: number,
+    readonly peersKnown = node.quorum.leads.peersKnownTo(origin),
   ) {}
 
   writeReply(to: FieldWriter): void {

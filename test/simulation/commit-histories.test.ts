@@ -14,18 +14,23 @@ const NOTICED_MS = 2_500;
 interface Setting {
   readonly nodes?: number;
   readonly durability?: 'fsync' | 'fsync-one';
+  readonly isElastic?: boolean;
   readonly needs?: keyof typeof MUTATIONS;
 }
 
-function history(title: string, { nodes, durability, needs }: Setting, play: (s: CommitStage) => Promise<void>): void {
+function history(
+  title: string,
+  { nodes, durability, isElastic, needs }: Setting,
+  play: (s: CommitStage) => Promise<void>,
+): void {
   test.serial(title, async (t) => {
     t.timeout(BUSY_MS);
-    await t.notThrowsAsync(play(await CommitStage.begin(nodes, durability)));
+    await t.notThrowsAsync(play(await CommitStage.begin(nodes, durability, isElastic)));
   });
   if (needs === undefined) return;
   test.serial(`that history fails without ${needs}`, async (t) => {
     t.timeout(BUSY_MS);
-    const stage = await CommitStage.begin(nodes, durability);
+    const stage = await CommitStage.begin(nodes, durability, isElastic);
     MUTATIONS[needs](t);
     const { actual, expected } = await t.throwsAsync(play(stage), { instanceOf: assert.AssertionError });
     t.log(`${actual} instead of ${expected}`);
@@ -244,6 +249,23 @@ history(
     for (const one of [s.leader, fallback]) for (const other of [s.second, s.third, origin]) s.story.cut(one, other);
     await s.until(() => s.story.holds(fallback, X));
     assert.equal(await s.reply(asked), IN_DOUBT);
+    await s.endsWith({ [X]: '2' });
+  },
+);
+
+history(
+  'the leader is cut off with a node that joins unknown to the origin',
+  { isElastic: true, needs: 'the exclusion of new members as witnesses' },
+  async (s) => {
+    const { cluster } = s.story.small;
+    for (const replica of [s.second, s.third]) s.hold(replica);
+    const asked = s.story.command(s.third, 'incrby', X, '1');
+    await s.story.pass(COMMIT_MS);
+    const joiner = cluster.add({ seeds: [s.leader] });
+    for (const one of [s.leader, joiner]) for (const other of [s.second, s.third]) s.story.cut(one, other);
+    joiner.start();
+    assert.equal(await s.reply(asked), '2');
+    await s.story.pass(NOTICED_MS);
     await s.endsWith({ [X]: '2' });
   },
 );

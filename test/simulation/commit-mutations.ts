@@ -53,6 +53,7 @@ export const MUTATIONS = {
       const outcome = await reportOf.call(this, peer, ticket);
       return peer !== ticket.leader && peer?.reachable() === false ? 'not run' : outcome;
     }),
+  'the exclusion of new members as witnesses': (t) => breaks(t, CommitChecks.prototype, 'isWitness', () => true),
   'distrust of a restarted node': (t) =>
     breaks(t, Receipts.prototype, 'report', async function (this: Receipts, ...query) {
       const outcome = await report.apply(this, query);

@@ -33,8 +33,14 @@ export class CommitStage {
     this.others = story.machines.filter((machine) => !primaries.includes(machine));
   }
 
-  static async begin(nodes = 3, durability: KeyspaceRow['durability'] = 'log'): Promise<CommitStage> {
-    const stage = new CommitStage(await Story.begin([{ ...ROW, durability }], nodes, { smallElementsMax: 4 }));
+  static async begin(
+    nodes = 3,
+    durability: KeyspaceRow['durability'] = 'log',
+    isElastic = false,
+  ): Promise<CommitStage> {
+    const stage = new CommitStage(
+      await Story.begin([{ ...ROW, durability }], nodes, { smallElementsMax: 4, isElastic }),
+    );
     const { leader, story } = stage;
     await stage.#caughtUp();
     for (const key of [X, Y, Z]) await stage.run(leader, 'incrby', key, '1');

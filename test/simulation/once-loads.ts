@@ -106,16 +106,16 @@ export function queue(send: Send, key: string, length: number): OnceLoad {
   };
 }
 
-/** One client sets rising multiples of `SET_STEP` with plain puts, which bypass the leader. The others increment the key. */
+/** One client sets rising multiples of `SET_STEP` with plain puts, which bypass the leader. After each, a client of any node increments the key. */
 export function racingSets(send: Send, key: string, writer: Machine): OnceLoad {
   const sets: Result[] = [];
   const added: Result[] = [];
   let isSetting = false;
   return {
     async step(machine) {
-      if (machine === writer && !isSetting) {
+      if (!isSetting && writer.node !== undefined) {
         isSetting = true;
-        const result = await send(machine, 'set', key, String((sets.length + 1) * SET_STEP));
+        const result = await send(writer, 'set', key, String((sets.length + 1) * SET_STEP));
         sets.push(result);
         // A put that is in doubt may take effect after later ones.
         isSetting = isInDoubt(result);

@@ -17,10 +17,12 @@ import { ROW, SmallCluster } from './small-cluster.js';
 
 /** With `one fault` the clients of the other nodes get no error. Only with `overlapping faults` can a key have two leaders. */
 const SCENES = ['one fault', 'overlapping faults', 'one fault', 'ring change', 'overlapping faults'] as const;
+const FAILURES = ['crash', 'crash', 'stall', 'stall', 'split', 'split', 'delay', 'reset'] as const;
+/** Leaves and larger clusters are drawn less often, because they take the most time. */
 const FAULTS = {
   'one fault': ['crash', 'stall'],
-  'ring change': ['join', 'leave'],
-  'overlapping faults': ['crash', 'crash', 'stall', 'stall', 'split', 'split', 'delay', 'reset', 'join', 'leave'],
+  'ring change': ['join', 'join', 'leave'],
+  'overlapping faults': [...FAILURES, ...FAILURES, 'join', 'leave'],
 } as const;
 /** Unnoticed, around the time after which a node counts as down, and well beyond it. */
 const FAULT_MS = [20, 700, 1_100, 1_500, 2_500];
@@ -56,7 +58,7 @@ class OnceRun {
     this.#isSynced = random.chance(0.3);
     this.#hasSets = random.chance(0.4);
     this.#small = new SmallCluster({
-      nodes: random.pick(this.#faults.includes('leave') ? [4, 5] : [3, 3, 4, 5]),
+      nodes: random.pick(this.#faults.includes('leave') ? [4, 4, 5] : [3, 3, 3, 4, 4, 5]),
       random,
       jitterUs: random.pick([200, 2_000]),
       isElastic: this.#faults.includes('join') || this.#faults.includes('leave'),
@@ -74,7 +76,7 @@ class OnceRun {
       random.chance(0.5)
         ? increments(send, '{k}to', random.pick(['{k}from', `from${seed}`]))
         : queue(send, `list${seed}`, random.pick([1, 2 * ONE_ROW_ELEMENTS_MAX])),
-      ...(this.#hasSets ? [racingSets(send, '{k}set', random.pick(machines))] : []),
+      ...(this.#hasSets ? [racingSets(this.#sendPastLeader, '{k}set', random.pick(machines))] : []),
     ];
   }
 
@@ -179,6 +181,15 @@ class OnceRun {
     const { machines } = this.#small;
     for (const machine of [...machines, random.pick(machines)]) this.#clients.push(client(machine));
   }
+
+  /** A `SET` reaches the leader late, so that replicas have to refuse batches. */
+  readonly #sendPastLeader: Send = (machine, ...words) => {
+    const { cluster } = this.#small;
+    const [leader] = cluster.primariesOf(words[1], 1);
+    if (words[0] === 'set' && leader !== undefined && cluster.network.stalledForUs(machine.host, leader.host) === 0)
+      cluster.network.stall(machine.host, leader.host, this.#random.below(2 * BURST_US));
+    return this.#send(machine, ...words);
+  };
 
   readonly #send: Send = (machine, ...words) =>
     new Promise((resolve) => {

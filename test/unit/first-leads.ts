@@ -19,6 +19,14 @@ export class FirstLeads implements KnowsLeads {
   readonly lastIn = 1;
   readonly noteJob = () => undefined;
 
+  peersKnownTo(): number {
+    return 0;
+  }
+
+  isNewerPeer(): boolean {
+    return false;
+  }
+
   isInEpoch(): boolean {
     return !this.#isOut;
   }

@@ -66,12 +66,12 @@ export class BatchSender {
   }
 
   /** The first nodes that would get puts of this key. */
-  witnessesOf(address: Address): BatchRoute {
+  witnessesOf(address: Address, isWitness: (peer: Peer) => boolean): BatchRoute {
     const placement = placementOf(this.node, address);
     return {
       keyspace: this.node.keyspaces.ofRow(address),
       placement,
-      peers: reachablePeers(placement.targets).slice(0, placement.n),
+      peers: reachablePeers(placement.targets).filter(isWitness).slice(0, placement.n),
     };
   }
 

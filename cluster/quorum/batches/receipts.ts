@@ -21,6 +21,8 @@ export interface Ticket {
 /** A request of another node that must take effect at most once. */
 export interface TrackedRequest extends Ticket {
   readonly origin: NodeId;
+  /** `peersKnownTo` the origin when the request arrived. */
+  readonly peersKnown: number;
   /** Writes the reply of its latest run, or nothing if that is longer than about `RECEIPT_REPLY_BYTES_MAX`. */
   writeReply(to: FieldWriter): void;
   /** Is called when its job has ended, and must call `Receipts.end`. */

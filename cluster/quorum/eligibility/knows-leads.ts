@@ -20,6 +20,10 @@ export interface ProgramKey {
 
 /** What the layers above use of leader eligibility (`leads.ts`). */
 export interface KnowsLeads {
+  /** How many of this node's peers, counted from the oldest, that node has confirmed to know. */
+  peersKnownTo(id: NodeId): number;
+  /** Whether a peer is not among the `known` oldest. */
+  isNewerPeer(id: NodeId, known: number): boolean;
   readonly isStopped: boolean;
   /** HOT PATH. The leader of the key, or without one, of all unclaimed keys. Undefined: no primary is eligible. */
   leadOf(placement: Placement, address?: Address): Target | undefined;

@@ -88,6 +88,9 @@ export class Leads implements KnowsLeads {
   #news = 1;
   /** Up to which news each other node knows. */
   readonly #told = new Map<NodeId, number>();
+  /** The other nodes in the order in which this one has learned of them, and how many of these each of them knows for certain. */
+  readonly #peerIds: NodeId[] = [];
+  readonly #peersKnown = new Map<NodeId, number>();
   /** Up to which news this node has written the rest of the transactions that it knows. */
   #writtenAt = 0;
   readonly #lostLinks: LostLinks;
@@ -133,6 +136,7 @@ export class Leads implements KnowsLeads {
     this.#isOutSinceStart = isUnready() && memberCount() > 1;
     if (this.#isOutSinceStart) this.stepBack();
     others.onAdded((peer) => {
+      if (!this.#peerIds.includes(peer.id)) this.#peerIds.push(peer.id);
       peer.onReachableChange((reachable) => {
         if (reachable) this.linked(peer);
         else {
@@ -210,6 +214,14 @@ export class Leads implements KnowsLeads {
 
   isOut(id: NodeId): boolean {
     return this.#standings.isOut(id);
+  }
+
+  peersKnownTo(id: NodeId): number {
+    return this.#peersKnown.get(id) ?? this.#peerIds.length;
+  }
+
+  isNewerPeer(id: NodeId, known: number): boolean {
+    return this.#peerIds.includes(id, known);
   }
 
   isInEpoch(epoch: number): boolean {
@@ -483,6 +495,7 @@ export class Leads implements KnowsLeads {
     const { members, world } = this.around;
     const news = this.#news;
     const told = this.#told.get(peer.id) ?? 0;
+    const peerCount = this.#peerIds.length;
     for (let compared = 0; ; compared++) {
       const isLast = members === undefined || compared >= COMPARED_MAX;
       const note = encodeNote(this.#standings, this.#digest(), isLast, told);
@@ -498,6 +511,7 @@ export class Leads implements KnowsLeads {
       if (news !== this.#news) return true;
       if (answer.isLast) {
         this.#told.set(peer.id, news);
+        this.#peersKnown.set(peer.id, peerCount);
         return true;
       }
       await members?.compareWith(peer.id);
