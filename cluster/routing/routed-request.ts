@@ -124,7 +124,6 @@ export abstract class RoutedRequest implements QueryHandler {
 
   #end(reply: ForwardedReply): void {
     if (this.#countedBytes >= 0) this.node.quorum.writes.end(this.#countedBytes);
-    this.#countedBytes = -1;
     this.ended(reply);
   }
 }
