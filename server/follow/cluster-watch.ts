@@ -19,6 +19,8 @@ export class ClusterWatch {
   /** By the id of the node. */
   readonly #followers = new Map<string, SourceFollower>();
   #layout: Layout;
+  /** When the last completed request for the layout began. */
+  #lookedMs = 0;
   #arrival: Arrival | undefined;
   /** Those that told all that they wrote even before the last look. */
   #heard: ReadonlySet<SourceFollower> = new Set();
@@ -35,15 +37,19 @@ export class ClusterWatch {
     for (const slot of this.#layout.openSlots) this.keys.slots.move(slot);
   }
 
-  /** Whether slots have their new masters at the source, but not yet in the copy. */
-  get areSlotsArriving(): boolean {
+  /** Whether slots have their new masters at the source, but not yet in the copy. A layout from before `sinceMs` cannot rule that out. */
+  maySlotsArrive(sinceMs: number): boolean {
+    if (this.#lookedMs < sinceMs) return true;
     return this.keys.slots.moving.size > 0 && this.#layout.openSlots.size === 0;
   }
 
   /** To be called every second. Rejects with `CopyNeeded`. */
   async look(): Promise<void> {
     const heard = new Set([...this.#followers.values()].filter(({ isHeard }) => isHeard));
-    if (!(await this.#nodes.look())) return;
+    const beganMs = performance.now();
+    const hasLayout = await this.#nodes.look();
+    this.#lookedMs = beganMs;
+    if (!hasLayout) return;
     const before = new Map(this.#owners());
     this.#layout = this.#nodes.layout;
     this.#followMasters(before);

@@ -227,7 +227,7 @@ export class Copying {
     const isLost = this.followers.some(
       ({ state, problem }) => state !== 'following' || (problem !== undefined && waitedMs > FRESH_MS),
     );
-    const awaitsSlots = this.#watch?.areSlotsArriving === true && waitedMs < ARRIVAL_MS;
+    const awaitsSlots = this.#watch?.maySlotsArrive(sinceMs) === true && waitedMs < ARRIVAL_MS;
     const hasAll = this.followers.every(({ lag }) => lag.hasReached(sinceMs));
     if (isLost || (hasAll && !awaitsSlots)) this.stop();
   }

@@ -70,6 +70,16 @@ test.serial('an end while a slot moves, or while a master is dead, is no success
   t.regex(lost.output, /the copy may not be complete: there was no link to 127.0.0.1:\d+ at the end/);
 });
 
+test.serial('an end just after a slot has arrived waits for it, and is a success', async (t) => {
+  const { source, follow, untilEqual } = await bothSides(t);
+  const program = follow();
+  await untilEqual(program);
+  const finish = await source.beginMove(TAGS[0]);
+  await program.until(/^slots move/);
+  await finish();
+  t.is(await program.end('SIGINT'), 0, program.output);
+});
+
 test.serial('REPLICAOF follows all masters of a Redis Cluster', async (t) => {
   const { source, ours } = await bothSides(t);
   await source.addMaster().then((third) => source.moveSlots(TAGS.slice(0, 3), third));
