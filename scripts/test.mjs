@@ -21,6 +21,8 @@ const TIME_TAKEN = /\((?:(\d+)h ?)?(?:(\d+)m ?)?(?:([\d.]+)s)?\)$/;
 const SLOW_S = 20;
 const SLOWEST_SHOWN = 15;
 const SEED_END = 2 ** 30;
+/** It injects one fault at a time at default timeouts. Other tests would starve a second node. */
+const RUNS_ALONE = /exactly-once\.long\.test\.js$/;
 
 const isLong = process.argv.includes('--long');
 const avaArgs = process.argv.slice(2).filter((arg) => arg !== '--long');
@@ -43,7 +45,13 @@ try {
   }
   const failedChecks = runChecks();
   showSeed();
-  const tests = await runTests(avaArgs.length > 0 ? avaArgs : testEntryPoints(isLong));
+  const files = avaArgs.length > 0 ? [] : testEntryPoints(isLong);
+  const tests = await runTests([...avaArgs, ...files.filter((file) => !RUNS_ALONE.test(file))]);
+  for (const file of files.filter((each) => RUNS_ALONE.test(each))) {
+    const alone = await runTests([file]);
+    tests.passed += alone.passed;
+    tests.failed += alone.failed;
+  }
   // Behind the tests, with ava's summary of those that failed: what stands before them is long out of sight.
   for (const name of failedChecks) console.error(`✘ The check of ${name} failed, see above the tests.`);
   showSlowest(tests.slow);
