@@ -7,7 +7,7 @@ import { ask, getFrom, putTo } from '../background/peer-calls.js';
 import { mergeRow, readHeld } from '../background/replica-calls.js';
 import type { Summary } from '../census/tally.js';
 import { inParts } from '../in-parts.js';
-import type { Target } from '../placement/target.js';
+import { countReachable, type Target } from '../placement/target.js';
 import { sleep } from '../ports/timers.js';
 import type { QuorumDependencies, ReadDependencies } from '../quorum/dependencies.js';
 import { placementOf } from '../quorum/key-placement.js';
@@ -83,8 +83,17 @@ export class Agreement {
       if (await this.#compare(peer, address, mayExchange, agreed < needed)) agreed++;
     }
     if (agreed < needed) return false;
+    if (mayExchange && isShort) await this.#compareWithTransitional(address);
     this.note(address, ledSinceUs);
     return true;
+  }
+
+  /** While a partition moves, the header may have come from a replica that is no primary and keeps no hints for the rows. */
+  async #compareWithTransitional(address: Address): Promise<void> {
+    const { targets, n, written } = placementOf(this.#node, address);
+    if (countReachable(targets, 0, n) === n) return;
+    for (const { peer } of targets.slice(n, written))
+      if (peer?.reachable() === true) await this.#compare(peer, address, true, false);
   }
 
   /** Whether one peer has the same rows, after exchanging what differs. Rejects with `StoreError`. */

@@ -107,7 +107,8 @@ export function queue(send: Send, key: string, length: number): OnceLoad {
 }
 
 /** One client sets rising multiples of `SET_STEP` with plain puts, which bypass the leader. After each, a client of any node increments the key. */
-export function racingSets(send: Send, key: string, writer: Machine): OnceLoad {
+export function racingSets(send: Send, key: string, writer: Machine, fallbackWrites: () => number): OnceLoad {
+  /** A read may miss a put that a fallback has acknowledged, so such a put has no reply here. */
   const sets: Result[] = [];
   const added: Result[] = [];
   let isSetting = false;
@@ -115,8 +116,9 @@ export function racingSets(send: Send, key: string, writer: Machine): OnceLoad {
     async step(machine) {
       if (!isSetting && writer.node !== undefined) {
         isSetting = true;
+        const before = fallbackWrites();
         const result = await send(writer, 'set', key, String((sets.length + 1) * SET_STEP));
-        sets.push(result);
+        sets.push(fallbackWrites() === before ? result : { ...result, reply: undefined });
         // A put that is in doubt may take effect after later ones.
         isSetting = isInDoubt(result);
       }

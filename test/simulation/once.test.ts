@@ -16,6 +16,10 @@ test.serial(`operations take effect exactly once around the faults of ${SEEDS} s
   }
 });
 
+test.serial('a list that grew at a partitioned leader and a receiver is not taken for empty', async (t) => {
+  t.deepEqual((await simulateOnce({ seed: 1251 })).violations, []);
+});
+
 const FINDINGS = [
   ['receipts', /^applied twice/],
   ['the version check of written keys', /^stale/],

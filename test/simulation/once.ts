@@ -68,6 +68,8 @@ class OnceRun {
     });
     const { cluster, machines, scheduler, trace } = this.#small;
     this.#changes = new Changes(random.fork(), { cluster, scheduler, trace, losses: { mayLose: () => false } });
+    const fallbackWrites = (): number =>
+      this.#small.machines.reduce((sum, { node }) => sum + (node?.counters.stand_ins ?? 0), 0);
     // One hash tag, so that the keys share batches and a fault hits many operations.
     const send = this.#send;
     this.#loads = [
@@ -76,7 +78,7 @@ class OnceRun {
       random.chance(0.5)
         ? increments(send, '{k}to', random.pick(['{k}from', `from${seed}`]))
         : queue(send, `list${seed}`, random.pick([1, 2 * ONE_ROW_ELEMENTS_MAX])),
-      ...(this.#hasSets ? [racingSets(this.#sendPastLeader, '{k}set', random.pick(machines))] : []),
+      ...(this.#hasSets ? [racingSets(this.#sendPastLeader, '{k}set', random.pick(machines), fallbackWrites)] : []),
     ];
   }
 
