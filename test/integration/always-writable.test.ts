@@ -54,10 +54,14 @@ test.serial('an increment that a replica did not answer is in doubt, and was don
   })();
   const failing = t.throwsAsync(adding, { message: /^INDOUBT .* may still persist$/ });
   await waitUntil('the client counts', READY_MS, () => added > 0 || 'not yet');
-  // One is under way, or the next one is before anybody takes the node for lost.
-  cluster.node(2).signal('SIGSTOP');
+  // Not the leader: the origin could find out that a stalled leader has written nothing.
+  const last = new Redis(cluster.node(2).port);
+  t.teardown(() => last.disconnect());
+  const replica = cluster.node(/coordinated_modifies:0\b/.test(await last.info('everything')) ? 2 : 1);
+  // One is in flight, or the next one is before the node counts as down.
+  replica.signal('SIGSTOP');
   await failing;
-  cluster.node(2).signal('SIGCONT');
+  replica.signal('SIGCONT');
   let count = 0;
   await waitUntil('all nodes answer', SEEN_MS, async () => {
     const reply = await client.incrby('count', 0).catch((error: unknown) => String(error));
