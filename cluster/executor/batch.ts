@@ -129,7 +129,7 @@ export class Batch {
     return slot;
   }
 
-  /** Undefined unless this node leads the key, is its only replica or can have it checked, and the batch has room for it. */
+  /** Undefined unless this node leads the key, is its only replica or can have it checked, and the batch is not full. */
   #placementToLock(address: Address): Placement | undefined {
     const { quorum, strict } = this.around;
     const keyspace = quorum.keyspaces.ofRow(address);

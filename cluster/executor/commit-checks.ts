@@ -32,7 +32,7 @@ export class CommitChecks {
     return this.batch.unread.length > 0 || (this.#tracked.length > 0 && !this.#isAnnounced);
   }
 
-  /** Whether all origins would ask this node for receipts. They may not have heard of one that has just joined. */
+  /** Whether all origins would ask this node for receipts. They may not know one that has just joined. */
   isWitness({ id }: Peer): boolean {
     const { leads } = this.batch.around.quorum;
     return !this.#tracked.some(({ peersKnown }) => leads.isNewerPeer(id, peersKnown));

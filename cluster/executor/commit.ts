@@ -190,7 +190,7 @@ export class Commit implements BatchListener {
 
   readonly done: Done = (failure) => {
     const isUndecided = this.#mayBeApplied && failure !== undefined;
-    // The end of this epoch makes each replica complete the batch, or refuse it for good, before any node leads its keys again.
+    // The end of this epoch makes each replica complete the batch, or refuse it permanently, before any node leads its keys again.
     if (isUndecided) this.batch.around.quorum.leads.stepBack();
     this.ended(this.#checks.end(isUndecided && !mayHaveWritten(failure) ? UNDECIDED : failure));
   };

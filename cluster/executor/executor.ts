@@ -64,7 +64,7 @@ export class Executor {
   readonly #keyQueues: KeyQueues;
   /** By address name: the last group of programs that wants the key. */
   readonly #lastGroups = new Map<string, ProgramGroup>();
-  /** The programs of this tick that wait for no other. They go by their leaders, so that a stalled leader holds up no others. */
+  /** The programs of this tick that wait for no other. They are grouped by leader, so that a stalled leader delays no others. */
   readonly #arriving = new Map<string, ProgramGroup>();
 
   constructor(

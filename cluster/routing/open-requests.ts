@@ -1,4 +1,4 @@
-/** The origin's side of exactly-once forwarding: gives requests their ids, and finds out what has become of one whose reply is lost. */
+/** The origin's side of exactly-once forwarding: gives requests their ids, and finds the outcome of one whose reply is lost. */
 
 import type { BatchSender } from '../quorum/batches/batch-sender.js';
 import { hasWitness } from '../quorum/batches/batch-write.js';

@@ -1,5 +1,5 @@
 /**
- * Waiters with many keys, at the leader. Those with the same keys share one set, which outlasts them briefly. They enter a key's line only
+ * Waiters with many keys, at the leader. Those with the same keys share one set, which outlasts them briefly. They enter a key's wait queue only
  * while the key is active, so an idle worker costs no work per key.
  */
 import type { Address } from '../ring/address.js';

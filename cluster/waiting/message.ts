@@ -8,7 +8,7 @@
  *   call    u8 3 | id u64 | length u32, key        by the lead: there is something in the key, or in any if it is left out. The answer
  *                                                  is an outcome, u8
  *   sets    u8 4 | count u32 | count × id u64 | count u32 | count × (id u64 | type u8 | length u32, keys)
- *                                                  to the lead, since protocol 13: waiters with many keys that leave, and that enter
+ *                                                  to the leader, since protocol 13: waiters with many keys that leave, and that enter
  *   keys    any number of (db u8 | length u32, key)
  * ```
  */

@@ -230,7 +230,7 @@ export class Waiting {
     for (const [leader, keys] of own.sets ?? []) this.#changesFor(leader).entered.push({ id, type, keys });
   }
 
-  /** A leader that calls the waiter meanwhile is told that it has gone, and calls the next. */
+  /** If a leader wakes this waiter meanwhile, the wake-up passes to the next one. */
   #leaveSets(id: number, sets: KeysByLeader): void {
     for (const leader of sets.keys()) this.#changesFor(leader).left.push(id);
     this.#leaveTimer ??= this.node.world.timers.after(LEAVE_DELAY_MS, () => this.#sendSetChanges());

@@ -8,7 +8,7 @@
  * - a read-modify-write: whatever its clock covers (it read a quorum that can't be seen from here);
  * - what runs after its client was answered (an attempt of it was late) supersedes nothing that came after the answer.
  *
- * A row of a batch counts as written once a replica accepts the batch, or its leader falls back to ordinary puts. So whoever shows a row of
+ * A row of a batch counts as written once a replica accepts the batch, or its leader falls back to ordinary puts. So a node that shows a row of
  * a refused batch has invented it.
  */
 

@@ -49,7 +49,7 @@ export class Standings {
     return last > out && whole === last;
   }
 
-  /** Takes what somebody says of a node, as the news with the number `at`. Returns of what it is news; claims count as 'who is in'. */
+  /** Merges a report on a node as update number `at`, and returns what has changed. Claims count as eligibility. */
   take({ node, ...said }: Said, at = 1): 'who is in' | 'who is whole' | undefined {
     const known = this.of(node);
     const { in: last, out, whole } = { ...UNKNOWN, ...said };
