@@ -34,6 +34,8 @@ export class Agreement {
   readonly #node: QuorumDependencies;
   /** By address name: the `ledSinceUs` of the leadership in which it was compared. Within one, all writes go through this node. */
   readonly #comparedIn = new Map<string, number>();
+  /** The address names of collections that were compared while acknowledged rows could be unreachable. */
+  readonly #partial = new Set<string>();
 
   constructor(quorum: QuorumDependencies) {
     this.#node = quorum;
@@ -42,17 +44,37 @@ export class Agreement {
   /** HOT PATH. Whether the collection was compared since this node last became its leader, or since eligibility or claims changed. */
   isCurrent(address: Address): boolean {
     const { targets, ledSinceUs } = placementOf(this.#node, address);
-    return targets.length === 1 || this.#comparedIn.get(address.name) === ledSinceUs;
+    if (targets.length === 1) return true;
+    if (this.#partial.size > 0 && this.#partial.has(address.name) && this.#reachesAllWrites(address)) return false;
+    return this.#comparedIn.get(address.name) === ledSinceUs;
+  }
+
+  /** Whether unreachable nodes may hold acknowledged rows that this node lacks. The collection must then not be deleted as empty. */
+  mayLackRows(address: Address): boolean {
+    return this.#partial.has(address.name) || !this.#reachesAllWrites(address);
+  }
+
+  /** Whether fewer than W of the primaries and their fallbacks are unreachable, so that every acknowledged write is on a reachable node. */
+  #reachesAllWrites(address: Address): boolean {
+    const { targets, n, written } = placementOf(this.#node, address);
+    const { w, sloppy } = this.#node.keyspaces.ofRow(address);
+    const holders = Math.min(targets.length, sloppy ? written + n : written);
+    return holders - countReachable(targets, 0, holders) < w;
   }
 
   /** The leader has compared the rows, or has just written all of them itself. */
   note(address: Address, ledSinceUs = placementOf(this.#node, address).ledSinceUs): void {
-    if (this.#comparedIn.size >= AGREED_MAX) this.#comparedIn.clear();
+    if (this.#comparedIn.size >= AGREED_MAX) {
+      this.#comparedIn.clear();
+      this.#partial.clear();
+    }
+    this.#partial.delete(address.name);
     this.#comparedIn.set(address.name, ledSinceUs);
   }
 
   forget({ name }: Address): void {
     this.#comparedIn.delete(name);
+    this.#partial.delete(name);
   }
 
   /** Whether the other replicas have the same rows already. Exchanges nothing, and so never takes long. */
@@ -70,6 +92,7 @@ export class Agreement {
     const { replica, leads } = this.#node;
     const { ledSinceUs } = placementOf(this.#node, address);
     const { peers, needed } = this.#peersOf(address);
+    const reachedAllWrites = this.#reachesAllWrites(address);
     // The others may have to count their rows too, and start now.
     if (replica.elements.knownSummary(address) === undefined) {
       for (const peer of peers.slice(0, needed)) void summaryAt(this.#node, { peer }, address);
@@ -85,6 +108,7 @@ export class Agreement {
     if (agreed < needed) return false;
     if (mayExchange && isShort) await this.#compareWithTransitional(address);
     this.note(address, ledSinceUs);
+    if (!reachedAllWrites || !this.#reachesAllWrites(address)) this.#partial.add(address.name);
     return true;
   }
 

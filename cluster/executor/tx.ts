@@ -266,6 +266,7 @@ export class Tx implements Keys {
       if (staysLive) slot.oneRow = live;
       else if (live.isChanged) failure = batch.replace(slot, live.encode(), live.lastDot.counter);
     } else if (!staysLive && live instanceof ManyRows) {
+      if (batch.strict === undefined && batch.around.large.agreement.mayLackRows(slot.address)) return answer;
       // Also after a read, if all elements have expired or a concurrent deletion has hidden them.
       failure = batch.replace(slot, {
         tombstone: true,

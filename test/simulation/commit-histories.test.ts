@@ -28,7 +28,7 @@ function history(
     await t.notThrowsAsync(play(await CommitStage.begin(nodes, durability, isElastic)));
   });
   if (needs === undefined) return;
-  test.serial(`that history fails without ${needs}`, async (t) => {
+  test.serial(`fails without ${needs}: ${title}`, async (t) => {
     t.timeout(BUSY_MS);
     const stage = await CommitStage.begin(nodes, durability, isElastic);
     MUTATIONS[needs](t);
@@ -323,6 +323,47 @@ history('a leader dies while a list grows: an element popped before the next gro
   assert.equal(await s.run(s.second, 'LPOP', SMALL), 'a');
   assert.equal(await s.run(s.second, 'RPUSH', SMALL, ...'cdef'), ':5');
   await s.endsWith({ [SMALL]: 'b c d e f' });
+});
+
+/** Leaves `third` on one side of a network partition with the fallbacks, and drops what is in flight to it. */
+async function separateThird(s: CommitStage): Promise<void> {
+  for (const one of [s.leader, s.second]) {
+    for (const other of [s.third, ...s.others]) {
+      s.story.cut(one, other);
+      s.reset(one, other);
+    }
+  }
+  await s.story.pass(2 * NOTICED_MS);
+}
+
+const LACKS_ROWS = { nodes: 5, needs: 'the check for unreachable rows' } as const;
+
+history('a leader that has the header of a grown list but no rows does not delete it', LACKS_ROWS, async (s) => {
+  s.hold(s.third);
+  s.story.cut(s.leader, s.third);
+  assert.equal(await s.run(s.leader, 'RPUSH', SMALL, ...'cdef'), ':6');
+  // Read repair copies only the header.
+  await s.run(s.third, 'get', SMALL);
+  await separateThird(s);
+  assert.equal(await s.run(s.third, 'LLEN', SMALL), ':0');
+  await s.endsWith({ [SMALL]: 'a b c d e f' });
+});
+
+history('a leader that pops all elements it has does not delete one that it has missed', LACKS_ROWS, async (s) => {
+  s.story.cut(s.leader, s.third);
+  assert.equal(await s.run(s.leader, 'RPUSH', LARGE, 'g'), ':7');
+  await separateThird(s);
+  assert.equal(await s.run(s.third, 'LPOP', LARGE, '9'), 'a b c d e f');
+  await s.endsWith({ [LARGE]: 'g' });
+});
+
+history('a list that was emptied during a network partition is deleted at its next use', { nodes: 5 }, async (s) => {
+  await separateThird(s);
+  assert.equal(await s.run(s.third, 'LPOP', LARGE, '9'), 'a b c d e f');
+  assert.equal(await s.run(s.third, 'RPUSH', LARGE, 'g'), ':1');
+  assert.equal(await s.run(s.third, 'LPOP', LARGE), 'g');
+  await s.endsWith({ [LARGE]: '*0' });
+  assert(!s.story.holds(s.leader, LARGE));
 });
 
 history('a flood of SETs at every replica starves no job', {}, async (s) => {

@@ -1,6 +1,7 @@
 /** Each of these removes one rule of the commit protocol until the test ends. */
 
 import type { ExecutionContext } from 'ava';
+import { Agreement } from '../../cluster/collections/agreement.js';
 import { CommitChecks } from '../../cluster/executor/commit-checks.js';
 import { LOG } from '../../cluster/memory/waiters.js';
 import { BatchReplica } from '../../cluster/quorum/batches/batch-replica.js';
@@ -64,4 +65,5 @@ export const MUTATIONS = {
   'the announcement of ordinary puts': (t) => breaks(t, CommitChecks.prototype, 'announce', async () => undefined),
   'a new actor after an undecided batch': (t) => breaks(t, Replica.prototype, 'mintAnew', () => undefined),
   'a new epoch after an undecided batch': (t) => breaks(t, Leads.prototype, 'stepBack', Leads.prototype.wasRefused),
+  'the check for unreachable rows': (t) => breaks(t, Agreement.prototype, 'mayLackRows', () => false),
 } satisfies Record<string, (t: ExecutionContext) => void>;
