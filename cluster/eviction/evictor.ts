@@ -5,7 +5,7 @@
 import { BackgroundLoop } from '../background/loop.js';
 import type { Failure } from '../failure.js';
 import { type EvictionPolicy, isVolatile } from '../memory/eviction-policy.js';
-import { DEAD, EXPIRING, isLiveRecord, standingOf } from '../memory/record.js';
+import { EXPIRING, isLiveRecord, standingOf } from '../memory/record.js';
 import type { Victim } from '../memory/victims.js';
 import { firstReachable } from '../placement/target.js';
 import { StoreError } from '../ports/store.js';
@@ -35,6 +35,12 @@ const DELETION: Change = { kind: 'delete', context: undefined };
 /** Spares a key that has no expiry any more. */
 const DELETION_OF_EXPIRING: Change = { kind: 'expire', condition: EXPIRE_IF_SOME, expiryMs: 1 };
 
+/**
+ * The progress of a scan for keys that only the store has. It runs while the node is at least `fromShare` full: first over the partitions
+ * that this node evicts from, then, only if it is nearly full, over the others.
+ */
+const newScan = () => ({ fromShare: EVICTS_FROM_SHARE, done: new Set<Partition>() });
+
 export class Evictor extends BackgroundLoop {
   /** Keys that this node has evicted. */
   evicted = 0;
@@ -49,8 +55,7 @@ export class Evictor extends BackgroundLoop {
   /** There is too much, and nothing that may go. */
   #isOut = false;
   #hasFailed = false;
-  /** Keys may be in the store alone that should go first. */
-  #hasStored = true;
+  #scan = newScan();
 
   constructor(node: EvictionDependencies, policy: EvictionPolicy) {
     super(node.world.timers);
@@ -68,8 +73,9 @@ export class Evictor extends BackgroundLoop {
   set policy(policy: EvictionPolicy) {
     this.#policy = policy;
     this.#isOut = false;
-    this.#hasStored = true;
+    this.#scan = newScan();
     this.#node.replica.space.goesByFrequency = policy.endsWith('lfu');
+    this.#node.replica.space.victims.trackSpilled(policy);
     this.#bound();
   }
 
@@ -94,7 +100,7 @@ export class Evictor extends BackgroundLoop {
     for (let pauseMs = LOOK_MS; await this.pause.sleep(pauseMs); ) {
       this.#bound();
       if (this.#policy === 'noeviction') pauseMs = IDLE_MS;
-      else if (this.#hasStored && this.#fullness.share >= EVICTS_FROM_SHARE) await this.#evictStored();
+      else if (this.#fullness.share >= this.#scan.fromShare) await this.#evictStored();
       else pauseMs = (this.#evictSome() ?? (await this.#evictRare())) ? GO_ON_MS : LOOK_MS;
       // With too few nodes in reach, or a store that can't write, the next ones would fail too.
       if (this.#hasFailed) pauseMs = IDLE_MS;
@@ -105,15 +111,16 @@ export class Evictor extends BackgroundLoop {
   /** Goes through the store for keys that were not used for so long that they have left memory, or never came into it. */
   async #evictStored(): Promise<void> {
     const { keyspaces, routes, world } = this.#node;
+    const scan = this.#scan;
+    const all = scan.fromShare === EVICTS_ALL_FROM_SHARE;
+    const mayGo = this.#chooser(all);
     try {
-      for (const all of [false, true]) {
-        const mayGo = this.#chooser(all);
-        for (const partition of routes.own(keyspaces.ns[0] ?? 1)) {
-          if (this.#fullness.share < (all ? EVICTS_ALL_FROM_SHARE : EVICTS_FROM_SHARE)) return;
-          if (mayGo(partition) && !this.#hasNone(partition)) await this.#evictStoredOf(partition);
-        }
+      for (const partition of routes.own(keyspaces.ns[0] ?? 1)) {
+        if (scan.done.has(partition) || !mayGo(partition) || this.#hasNone(partition)) continue;
+        if (this.#fullness.share < scan.fromShare || !(await this.#evictStoredOf(partition))) return;
+        scan.done.add(partition);
       }
-      this.#hasStored = false;
+      scan.fromShare = all ? Number.POSITIVE_INFINITY : EVICTS_ALL_FROM_SHARE;
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       world.log.error({ reason: error.message }, 'keys that should be evicted could not be read');
@@ -126,22 +133,28 @@ export class Evictor extends BackgroundLoop {
     return true;
   }
 
-  #evictStoredOf(partition: Partition): Promise<void> {
+  /** Returns whether it reached the end of the partition before there was enough room. */
+  async #evictStoredOf(partition: Partition): Promise<boolean> {
     const { replica } = this.#node;
-    const isOfExpiring = isVolatile(this.#policy);
-    return replica.scans.scanPartition(partition, async (rows) => {
+    let hasRoom = false;
+    await replica.scans.scanPartition(partition, async (rows) => {
       this.#bound();
       for (const { address, record } of rows) {
         // Elements come behind all owners.
         if (isElement(address)) return false;
-        const standing = standingOf(record);
-        if (standing === DEAD || (isOfExpiring && standing !== EXPIRING) || replica.space.remembers(address)) continue;
-        if (this.#fullness.share < EVICTS_FROM_SHARE) return false;
-        this.#evictUnread(address, record.length + replica.elements.bytesOf(address));
+        if (!this.#policyCovers(record) || replica.space.remembers(address)) continue;
+        hasRoom = this.#fullness.share < EVICTS_FROM_SHARE;
+        if (hasRoom) return false;
+        this.#evictUnread(address, record.length);
         while (this.#underWay >= EVICTIONS_MAX) if (!(await this.pause.sleep(GO_ON_MS))) return false;
       }
       return true;
     });
+    return !hasRoom;
+  }
+
+  #policyCovers(record: Buffer): boolean {
+    return isVolatile(this.#policy) ? standingOf(record) === EXPIRING : isLiveRecord(record);
   }
 
   /** Writes wait at the bound. */
@@ -155,14 +168,15 @@ export class Evictor extends BackgroundLoop {
   }
 
   /** Reads the key first: it is evicted as it is now. */
-  #evictUnread(address: Address, bytes: number): void {
+  #evictUnread(address: Address, headBytes: number): void {
+    const bytes = headBytes + this.#node.replica.elements.bytesOf(address);
     this.#underWay++;
     this.#fullness.leavingBytes += bytes;
     this.#node.replica.load(address, {
       loaded: (_failure, record) => {
         this.#underWay--;
         this.#fullness.leavingBytes -= bytes;
-        if (record !== undefined && isLiveRecord(record)) this.evict({ address, record, bytes: record.length });
+        if (record !== undefined && this.#policyCovers(record)) this.evict({ address, record, bytes: record.length });
       },
     });
   }
@@ -179,6 +193,12 @@ export class Evictor extends BackgroundLoop {
     for (let count = 0; count < EVICTED_A_TURN && this.#underWay < EVICTIONS_MAX; count++) {
       const victim = replica.space.victims.choose(this.#policy);
       if (victim === undefined) return undefined;
+      const spilled = replica.space.victims.takeSpilled(this.#policy, victim.address);
+      if (spilled !== undefined && mayGo(spilled.address.partition)) {
+        this.#evictUnread(spilled.address, spilled.bytes);
+        if (this.#fullness.share < EVICTS_FROM_SHARE) break;
+        continue;
+      }
       // Others leave what is this node's to it: if it took younger ones of its own instead, it would evict for all of them.
       if (mayGo(victim.address.partition) && !this.#sweep(victim)) this.evict(victim);
       if (this.#leaving.has(victim.address.name) && this.#fullness.share < EVICTS_FROM_SHARE) break;
@@ -213,7 +233,7 @@ export class Evictor extends BackgroundLoop {
     if (isOut && !this.#isOut && isVolatile(this.#policy))
       world.log.warn({ bytes: replica.space.bytes }, 'memory is full, and no key may be evicted: writes are refused');
     this.#isOut = isOut;
-    this.#hasStored ||= hasVictims && this.#underWay === 0;
+    if (hasVictims && this.#underWay === 0) this.#scan = newScan();
     return this.#underWay > 0;
   }
 

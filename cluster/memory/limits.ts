@@ -51,4 +51,6 @@ export const VICTIM_DRAWS = 32;
 export const VICTIM_STEPS = 256;
 /** Where that finds none all entries are looked at, so many in one turn. */
 export const VICTIM_SEARCH_STEPS = 32_768;
+/** How many keys remain candidates for eviction after the cache has dropped them. */
+export const SPILLED_KEYS_MAX = 16_384;
 assert(WARM_SHARE_MAX < 1);

@@ -36,6 +36,8 @@ export class ObjectCache {
   leavesExpiring: (entry: Entry) => void = () => undefined;
   /** Is told each entry that leaves memory. */
   leaves: ((entry: Entry) => void) | undefined;
+  /** Is told each entry that is dropped for lack of room. */
+  spills: ((entry: Entry) => void) | undefined;
   readonly index: KeyIndex;
   readonly next = new NextEntries(this.table);
   readonly elements = new UnsettledElements(this.table);
@@ -250,6 +252,7 @@ export class ObjectCache {
       if (entry.referenced) {
         entry.referenced = false;
       } else if (entry.isEvictable()) {
+        this.spills?.(entry);
         this.remove(entry);
         this.evictions++;
       }

@@ -2,7 +2,7 @@ import type { Random } from '../ports/random.js';
 import { type Address, isElement } from '../ring/address.js';
 import type { Entry } from './entry.js';
 import { type EvictionPolicy, isVolatile } from './eviction-policy.js';
-import { VICTIM_DRAWS, VICTIM_SAMPLES, VICTIM_SEARCH_STEPS, VICTIM_STEPS } from './limits.js';
+import { SPILLED_KEYS_MAX, VICTIM_DRAWS, VICTIM_SAMPLES, VICTIM_SEARCH_STEPS, VICTIM_STEPS } from './limits.js';
 import type { ObjectCache } from './object-cache.js';
 import { DEAD, EXPIRING } from './record.js';
 
@@ -15,11 +15,15 @@ export interface Victim {
   readonly bytes: number;
 }
 
+/** A live key that the cache dropped for lack of room. Only the store has it, so sampling cannot find it. */
+type Spilled = Pick<Entry, 'address' | 'bytes' | 'expiresMs' | 'usage'>;
+
 /** Finds keys that may be evicted, as Redis does: of a few that chance chooses the one that was not used for longest. */
 export class Victims {
   readonly #cache: ObjectCache;
   readonly #random: Random;
   readonly #entry: Entry;
+  readonly #spilled = new Map<string, Spilled>();
 
   constructor(cache: ObjectCache, random: Random) {
     this.#cache = cache;
@@ -43,6 +47,30 @@ export class Victims {
     if (best === undefined) return undefined;
     const { address, record, bytes } = table.at(best);
     return record && { address, record, bytes };
+  }
+
+  /** From now on, remembers the spilled keys that the policy may evict. */
+  trackSpilled(policy: EvictionPolicy): void {
+    const track = (entry: Entry): void => {
+      if (!this.#mayGo(entry.id, isVolatile(policy))) return;
+      const { address, bytes, expiresMs, usage } = entry;
+      this.#spilled.delete(address.name);
+      if (this.#spilled.size < SPILLED_KEYS_MAX) this.#spilled.set(address.name, { address, bytes, expiresMs, usage });
+    };
+    this.#spilled.clear();
+    this.#cache.spills = policy === 'noeviction' ? undefined : track;
+  }
+
+  /** Compares the next spilled key, round robin, with a sampled one. Returns and forgets it if it should be evicted instead. */
+  takeSpilled(policy: EvictionPolicy, sampled: Address): Spilled | undefined {
+    const [spilled] = this.#spilled.values();
+    if (spilled === undefined) return undefined;
+    this.#spilled.delete(spilled.address.name);
+    if (this.#cache.find(spilled.address) !== undefined) return undefined;
+    const rival = this.#cache.find(sampled);
+    if (rival === undefined || this.#rank(policy, spilled) >= this.#rank(policy, rival)) return spilled;
+    this.#spilled.set(spilled.address.name, spilled);
+    return undefined;
   }
 
   /** Looks at all entries, and gives up to `most` keys, the one that should go first at the front. `goesOn` lets others have their turn. */
@@ -70,7 +98,7 @@ export class Victims {
     return record && { address, record, bytes };
   }
 
-  #rank(policy: EvictionPolicy, entry: Entry): number {
+  #rank(policy: EvictionPolicy, entry: Pick<Entry, 'expiresMs' | 'usage'>): number {
     if (policy === 'volatile-ttl') return -entry.expiresMs;
     return policy.endsWith('random') ? 0 : this.#cache.usage.idleness(entry.usage);
   }

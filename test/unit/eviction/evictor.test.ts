@@ -186,3 +186,35 @@ test('an eviction is a write for all replicas, and what another node writes mean
   const joined = joinBytes(meanwhile, put?.object ?? meanwhile);
   t.is(valuesOf(joined)[0], 'new');
 });
+
+test('old keys that a burst pushed out of memory are still evicted', async (t) => {
+  const { scripted, client } = await alone('allkeys-lru');
+  const write = async (prefix: string, count: number): Promise<string[]> => {
+    const keys = Array.from({ length: count }, (_, i) => `${prefix}${i}`);
+    for (const key of keys) {
+      client.put(key, VALUE);
+      await scripted.advance(100);
+    }
+    return keys;
+  };
+  const old = await write('old', 220);
+  await scripted.advance(120_000);
+  for (let i = 0; i < 50; i++) client.put(`burst${i}`, VALUE);
+  await scripted.advance(1);
+  t.true(scripted.node.replica.stats().evictions > 0);
+  await write('new', 400);
+  for (const key of old) client.get(key);
+  await scripted.advance(10);
+  t.deepEqual(
+    old.filter((key) => scripted.heldValues(key).includes(VALUE)),
+    [],
+  );
+});
+
+test('eviction starts at nine tenths of maxmemory, also if the scan of the store finds nothing', async (t) => {
+  const { scripted, evictor, client } = await alone('allkeys-lru');
+  const { space } = scripted.node.replica;
+  for (let i = 0; space.bytes < MEMORY_BYTES * 0.93; i++) client.put(`k${i}`, VALUE);
+  await scripted.advance(1_000);
+  t.true(evictor.evicted > 0);
+});
