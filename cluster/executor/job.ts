@@ -36,6 +36,8 @@ export abstract class Job {
   runs = 0;
   misses = 0;
   retries = 0;
+  /** When another leader first refused it for lack of a quorum (monotonic). */
+  refusedUs: number | undefined;
 
   /** How many commands of a single-key job there are. */
   get commandCount(): number {

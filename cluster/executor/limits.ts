@@ -21,6 +21,8 @@ export const WRONG_ASSUMPTIONS_MAX = 2;
 /** How often a job is retried because a leader has gone or rows have changed, and the pause before that. */
 export const RETRIES_MAX = 50;
 export const RETRY_MS = 40;
+/** How long a program is retried while another leader lacks a quorum that this node reaches. */
+export const REFUSED_MS_MAX = 4_000;
 
 /** How long a batch waits to hear that its keys are free, before it queues for them at one leader after the other. */
 export const TRY_LOCK_MS_MAX = 100;

@@ -5,7 +5,7 @@ import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { AGREE_PAUSE_MS } from '../collections/limits.js';
 import type { Failure } from '../failure.js';
 import { endOfTick, sleep } from '../ports/timers.js';
-import { isLeader, leaderOf } from '../quorum/key-placement.js';
+import { isLeader, isTransientRefusal, leaderOf } from '../quorum/key-placement.js';
 import { beforeWriting, lacksRoom, mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import type { BatchDependencies } from './batch.js';
@@ -17,6 +17,7 @@ import { byClientAndKeys, byKeys } from './job-groups.js';
 import { ProgramJob } from './jobs.js';
 import {
   LOCK_WAIT_MS_MAX,
+  REFUSED_MS_MAX,
   RETRIES_MAX,
   RETRY_MS,
   TRANSACTION_KEYS_MAX,
@@ -127,7 +128,7 @@ export class BatchRunner {
     const failure = await batch.lock(needed, 'wait', LOCK_WAIT_MS_MAX);
     if (failure === undefined) return this.#runLocked(batch, jobs);
     batch.abort();
-    return this.#fail(jobs, failure === NOT_LEADER ? LEADER_GONE : failure);
+    return this.#fail(jobs, failure === NOT_LEADER ? LEADER_GONE : failure, batch);
   }
 
   #haveOneLeader(wanted: readonly WantedKey[]): boolean {
@@ -145,7 +146,7 @@ export class BatchRunner {
           ? jobs
           : [...this.#end([rest[0]], TOO_MANY_RUNS), ...rest.slice(1)];
       // The load may have been for only one of the jobs.
-      return jobs.length > 1 && unloaded !== KEEPS_CHANGING ? this.#oneByOne(jobs) : this.#fail(jobs, unloaded);
+      return jobs.length > 1 && unloaded !== KEEPS_CHANGING ? this.#oneByOne(jobs) : this.#fail(jobs, unloaded, batch);
     }
     const failure = await new Promise<Failure | undefined>((resolve) => {
       new Commit(batch, ran, resolve, rest.length === 0 ? this.unlocked : undefined).start();
@@ -153,11 +154,15 @@ export class BatchRunner {
     if (isLate) await endOfTick(this.around.quorum.world.timers);
     if (failure === undefined || mayHaveWritten(failure)) return [...this.#end(ran, failure), ...rest];
     for (const job of ran) if (job.state === 'run') job.state = 'waiting';
-    return [...(await this.#fail(ran, failure)), ...rest];
+    return [...(await this.#fail(ran, failure, batch)), ...rest];
   }
 
   /** Nothing was written. */
-  async #fail(jobs: readonly Job[], failure: Failure): Promise<readonly Job[]> {
+  async #fail(jobs: readonly Job[], failure: Failure, batch?: Batch): Promise<readonly Job[]> {
+    if (batch?.remote !== undefined && batch.strict === undefined && this.#mayWaitOut(jobs, failure)) {
+      await sleep(this.around.quorum.world.timers, RETRY_MS);
+      return jobs;
+    }
     if (
       hasReason(failure, LEADER_GONE) ||
       failure === KEEPS_CHANGING ||
@@ -173,6 +178,18 @@ export class BatchRunner {
     // The failure may concern only one job's keys or writes.
     const isOfOne = jobs[0].address === undefined || failure.code === 'Refused' || lacksRoom(failure);
     return jobs.length > 1 && isOfOne ? this.#oneByOne(jobs) : this.#end(jobs, beforeWriting(failure));
+  }
+
+  /** Only for programs at their origin. Other jobs are retried by the request that has brought them. */
+  #mayWaitOut(jobs: readonly Job[], failure: Failure): boolean {
+    const { quorum } = this.around;
+    const nowUs = quorum.world.clock.monotonicUs();
+    return jobs.every((job) => {
+      if (!(job instanceof ProgramJob) || !('needed' in failure)) return false;
+      job.refusedUs ??= nowUs;
+      const isInTime = nowUs - job.refusedUs < REFUSED_MS_MAX * 1000;
+      return isInTime && job.keys.every(({ address }) => isTransientRefusal(quorum, address, failure));
+    });
   }
 
   async #oneByOne(jobs: readonly Job[]): Promise<readonly Job[]> {

@@ -5,6 +5,7 @@ import type { Placement } from '../placement/placement.js';
 import { countReachable, firstReachable, type Target } from '../placement/target.js';
 import type { Address } from '../ring/address.js';
 import type { PlacementDependencies, QuorumDependencies } from './dependencies.js';
+import { isNothingDone, lacksRoom } from './outcome.js';
 
 type Placing = Pick<PlacementDependencies, 'keyspaces' | 'routes'>;
 type Leading = Pick<QuorumDependencies, 'keyspaces' | 'routes' | 'leads'>;
@@ -41,6 +42,14 @@ export function unreachableQuorum(node: Placing, address: Address): Failure | un
   const needed = Math.min(w, n);
   const answered = countReachable(targets, 0, sloppy ? targets.length : n);
   return answered < needed ? { code: 'WriteQuorumNotMet', answered, needed, attempted: false } : undefined;
+}
+
+/** Whether another node has written nothing for lack of a quorum that this node reaches. It will probably reconnect, or be replaced. */
+export function isTransientRefusal(node: Placing, address: Address, failure: Failure): boolean {
+  if (!('needed' in failure) || !isNothingDone(failure) || lacksRoom(failure)) return false;
+  const { targets, n } = placementOf(node, address);
+  const candidates = node.keyspaces.ofRow(address).sloppy ? targets.length : n;
+  return countReachable(targets, 0, candidates) >= Math.min(failure.needed, candidates);
 }
 
 /** The failure of a request that no node has taken. */

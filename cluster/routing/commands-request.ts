@@ -6,7 +6,7 @@ import { CommandsJob } from '../executor/jobs.js';
 import type { CommandDone } from '../executor/keys.js';
 import { hasReason, KEY_BUSY } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
-import { noQuorum } from '../quorum/key-placement.js';
+import { isTransientRefusal, noQuorum } from '../quorum/key-placement.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import type { Operate } from '../updates/operation.js';
@@ -102,7 +102,8 @@ export class CommandsRequest extends LeaderRequest {
     if (reply === undefined || (reply.failure && mayHaveWritten(reply.failure)))
       return this.recover(() => this.ended(reply ?? bareReply(ANSWER_LOST)));
     this.closeTicket();
-    this.ended(reply);
+    if (reply.failure && isTransientRefusal(this.node.quorum, this.address, reply.failure)) this.declined();
+    else this.ended(reply);
   }
 
   /** Reads do not share the fate of a failed write. They are sent again. */

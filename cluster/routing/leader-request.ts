@@ -5,6 +5,7 @@
  *   sent to the leader
  *      ├─ answered ───────────────────────────────────────────> done
  *      ├─ declined, or too late: nothing was done ────────────> the leader again, whoever that is by then
+ *      ├─ refused for lack of a quorum that this node reaches > as declined
  *      └─ link lost, or timeout: ask for the outcome
  *            ├─ committed, or not run ────────────────────────> as answered, or as declined
  *            └─ unknown ──────────────────────────────────────> the next leader, marked `again`; three runs at most
@@ -14,13 +15,13 @@
  */
 
 import type { CallFault } from '../background/peer-calls.js';
-import { OBJECT_ANSWERED_MAX } from '../executor/limits.js';
+import { OBJECT_ANSWERED_MAX, RETRY_MS } from '../executor/limits.js';
 import { hasReason, KEY_BUSY, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { BUFFER } from '../memory/waiters.js';
 import { isReachable } from '../placement/target.js';
 import { refusesTime } from '../quorum/impossible-time.js';
-import { isLeader, isPrimary, leaderOf, unreachableQuorum } from '../quorum/key-placement.js';
+import { isLeader, isPrimary, isTransientRefusal, leaderOf, unreachableQuorum } from '../quorum/key-placement.js';
 import { lacksRoom, mayHaveWritten } from '../quorum/outcome.js';
 import { DISK_FULL } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
@@ -165,17 +166,19 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     const { failure } = reply;
     if (failure === NOT_LEADER && !isLeader(this.node.quorum, this.address)) this.start();
     else if (failure === NOT_LEADER || (failure && !isHere && wasLate(failure))) this.declined();
+    else if (failure && !isHere && isTransientRefusal(this.node.quorum, this.address, failure))
+      this.#later(LEADER_WAIT_MS_MAX, failure);
     else super.answered(failure && lacksRoom(failure) ? bareReply(DISK_FULL) : reply, isHere);
   }
 
   /** Tries again shortly, unless it has done so for `limitMs`. */
-  #later(limitMs: number): void {
+  #later(limitMs: number, refusal?: Failure): void {
     const { clock, timers } = this.node.quorum.world;
     const nowUs = clock.monotonicUs();
     this.countInFlight(changeBytes(this.change));
     this.#searchingSinceUs ??= nowUs;
-    if (nowUs - this.#searchingSinceUs >= limitMs * 1000) this.fail();
-    else timers.after(LEADER_CHECK_MS, () => this.start());
+    if (nowUs - this.#searchingSinceUs >= limitMs * 1000) this.fail(refusal);
+    else timers.after(refusal === undefined ? LEADER_CHECK_MS : RETRY_MS, () => this.start());
   }
 }
 

@@ -3,6 +3,8 @@ import type { LongRead } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import { commandsOf, encodeAnswers } from '../../../cluster/routing/command-list.js';
 import { decodeRequest, encodeReply } from '../../../cluster/routing/forwarded.js';
+import { LEADER_CHECK_MS } from '../../../cluster/routing/limits.js';
+import { LongAnswers } from '../../../cluster/routing/long-answers.js';
 import { ASK_AGAIN_MS } from '../../../cluster/tracking/limits.js';
 import { addressAt } from '../address-at.js';
 import { PARTITIONS } from '../replica/opened-replica.js';
@@ -83,4 +85,18 @@ test('a command that only reads says that too few replicas answer if all nodes g
     await scripted.advance(RUN_AGAIN_MS);
   }
   t.deepEqual(heard, ['read a: ReadQuorumNotMet']);
+});
+
+test('a command is sent again if its slow reply says that only the leader lacks a quorum', async (t) => {
+  const { scripted, heard, lastOf } = await open(['write a']);
+  const leader = scripted.peer(2);
+  new LongAnswers(scripted.node.world.timers, leader.id).later((reply) => lastOf(2).sent?.reply(encodeReply(reply)));
+  await scripted.advance(0);
+  leader.queries.at(-1)?.reply(failing({ code: 'ReadQuorumNotMet', answered: 1, needed: 2 }));
+  await scripted.advance(0);
+  t.deepEqual(heard, []);
+  await scripted.advance(LEADER_CHECK_MS);
+  t.is(leader.forwards.length, 3);
+  lastOf(2).sent?.reply(replyWith('1'));
+  t.deepEqual(heard, ['write a: 1']);
 });

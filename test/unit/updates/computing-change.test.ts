@@ -1,6 +1,7 @@
 /** Changes that compute, where nodes go away meanwhile: none of them is done twice. */
 
 import test from 'ava';
+import { RETRY_MS } from '../../../cluster/executor/limits.js';
 import { decodeRequest, encodeReply } from '../../../cluster/routing/forwarded.js';
 import { LEADER_CHECK_MS } from '../../../cluster/routing/limits.js';
 import { appendChange, GETDEL_CHANGE } from '../../../cluster/updates/string-operations.js';
@@ -95,7 +96,7 @@ test('APPEND that its lead could not begin for want of others is asked of it aga
   const nothing = { applied: false, previous: undefined, object: undefined };
   const failure = { code: 'ReadQuorumNotMet', answered: 1, needed: 2 } as const;
   scripted.peer(2).forwards[0]?.reply(encodeReply({ ...nothing, failure }));
-  await scripted.advance(0);
+  await scripted.advance(RETRY_MS);
   t.like(decodeRequest(scripted.peer(2).forwards[1]?.body ?? Buffer.alloc(0), PARTITIONS), {
     change: APPEND,
     again: false,
