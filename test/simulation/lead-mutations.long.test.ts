@@ -5,10 +5,12 @@
 import test, { type ExecutionContext } from 'ava';
 import { Batch } from '../../cluster/executor/batch.js';
 import { isReachable } from '../../cluster/placement/target.js';
+import { BatchReplica } from '../../cluster/quorum/batches/batch-replica.js';
 import { Leads } from '../../cluster/quorum/eligibility/leads.js';
 import { Standings } from '../../cluster/quorum/eligibility/standings.js';
 import { InboundRequests } from '../../cluster/routing/inbound-requests.js';
 import { Peer } from '../../cluster/wire/peer.js';
+import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { breaks } from './breaks.js';
 import { BUSY_MS } from './busy.js';
 import { runTrouble, TROUBLES } from './lead-troubles.js';
@@ -17,6 +19,7 @@ import { REFUSED, Story } from './story.js';
 
 const SECOND_MS = 1_000;
 const LOGGED = { ...ROW, durability: 'log' } as const;
+const VERSION_WITHOUT_BATCHES = 12;
 const KEY = 'key';
 /** Each change of the timing moves what a seed shows. */
 const SEEDS_MAX = 100;
@@ -97,11 +100,45 @@ async function beforeHoldersAreBack(): Promise<string> {
   return story.tells(story.another(...holders), 'append', key, ' new');
 }
 
+/** The replies to two concurrent appends: at a leader that never learns that it was revoked, and at its successor. */
+async function raceWithRevokedLeader(t: ExecutionContext, protocolVersionMax: number): Promise<string[]> {
+  const story = await Story.begin([LOGGED], 3, { protocolVersionMax });
+  const [leader, successor] = story.primariesOf(KEY);
+  await story.pass(3 * SECOND_MS);
+  story.cutOff(leader);
+  await story.pass(3 * SECOND_MS);
+  const { take } = Standings.prototype;
+  breaks(t, Standings.prototype, 'take', function (this: Standings, said, at) {
+    return take.call(this, { ...said, out: 0 }, at);
+  });
+  story.heal();
+  await story.pass(5 * SECOND_MS);
+  const asked = [story.command(leader, 'append', KEY, 'a')];
+  // A message takes 0.5 ms: the replicas have answered the leader's read, and its write has not left yet.
+  // With puts the successor reads first too, so both start together.
+  if (protocolVersionMax > VERSION_WITHOUT_BATCHES) await story.pass(0.75);
+  asked.push(story.command(successor, 'append', KEY, 'b'));
+  await story.until('both', () => asked.every(({ answer }) => answer !== undefined));
+  Standings.prototype.take = take;
+  return asked.map(({ answer = '' }) => (Number(answer) > 0 ? answer : REFUSED));
+}
+
+const { refusal } = BatchReplica.prototype;
+
+/** Checks a batch as if the epoch of its leader never ended. */
+const refusalInAnyEpoch: typeof refusal = function (this: BatchReplica, leader, batch, checks) {
+  return refusal.call(this, leader, { ...batch, epoch: Number.POSITIVE_INFINITY }, checks);
+};
+
 interface Finding {
   /** The first that is tried, instead of that of the trouble. */
   readonly seed?: number;
   /** Rules that make up for this one. */
-  readonly alsoBroken?: readonly ('who is out is refused' | 'who is out is told on the first link')[];
+  readonly alsoBroken?: readonly (
+    | 'who is out is refused'
+    | 'its batches are refused'
+    | 'who is out is told on the first link'
+  )[];
 }
 
 /** The same trouble without the rule leaves something wrong that is not there with it (`lead-troubles.test.ts`). */
@@ -119,6 +156,7 @@ function finds<K extends PropertyKey, T extends Record<K, unknown>>(
     if (trouble === undefined) return t.fail(`there is no trouble ${when}`);
     breaks(t, prototype, name, broken);
     if (alsoBroken.includes('who is out is refused')) breaks(t, InboundRequests.prototype, 'refusesLead', () => false);
+    if (alsoBroken.includes('its batches are refused')) breaks(t, BatchReplica.prototype, 'refusal', refusalInAnyEpoch);
     if (alsoBroken.includes('who is out is told on the first link')) {
       breaks(t, Peer.prototype, 'onTrial', () => undefined);
       breaks(t, Peer.prototype, 'isOnTrial', () => false);
@@ -160,17 +198,25 @@ finds(
   Leads.prototype,
   'linked',
   () => undefined,
-  { seed: 5, alsoBroken: ['who is out is refused', 'who is out is told on the first link'] },
+  {
+    seed: 72,
+    alsoBroken: ['who is out is refused', 'its batches are refused', 'who is out is told on the first link'],
+  },
 );
 
-finds(
-  'nodes that take what a lead writes that is out are found out',
-  'while nodes that stand still get an instant of the processor now and then',
-  InboundRequests.prototype,
-  'refusesLead',
-  () => false,
-  { alsoBroken: ['who is out is told on the first link'] },
-);
+test.serial('replicas that accept batches of a revoked leader are found out', async (t) => {
+  t.timeout(BUSY_MS);
+  t.deepEqual(await raceWithRevokedLeader(t, VERSION_MAX), [REFUSED, '1']);
+  breaks(t, BatchReplica.prototype, 'refusal', refusalInAnyEpoch);
+  t.deepEqual(await raceWithRevokedLeader(t, VERSION_MAX), ['1', '1']);
+});
+
+test.serial('replicas that accept puts of a revoked leader are found out', async (t) => {
+  t.timeout(BUSY_MS);
+  t.deepEqual(await raceWithRevokedLeader(t, VERSION_WITHOUT_BATCHES), [REFUSED, '1']);
+  breaks(t, InboundRequests.prototype, 'refusesLead', () => false);
+  t.deepEqual(await raceWithRevokedLeader(t, VERSION_WITHOUT_BATCHES), ['1', '1']);
+});
 
 finds(
   'a lead that does not notice that it has stood still is found out',
@@ -178,7 +224,7 @@ finds(
   Leads.prototype,
   'look',
   () => undefined,
-  { seed: 25 },
+  { seed: 94 },
 );
 
 finds(
