@@ -17,7 +17,7 @@ const V8_FLAGS = [
 ];
 
 export default {
-  // `npm test` writes the groups, and names the files to run: see scripts/test-groups.mjs.
+  // `npm test` writes the groups, and names the files to run: see scripts/setup/test-groups.mjs.
   files: ['dist/test/**/*.{test,group}.js'],
   require: ['./dist/test/seed-properties.js'],
   workerThreads: false,

@@ -1,13 +1,13 @@
 import type { PaceOptions } from './background/pace.js';
 import type { CommandSet } from './collections/key-command.js';
-import type { KeyspaceRow } from './keyspaces/keyspaces.js';
 import type { ClientPorts } from './membership/client-ports.js';
 import type { Membership } from './membership/membership.js';
 import type { MembershipPlan } from './membership/plan.js';
-import type { EvictionPolicy } from './memory/eviction-policy.js';
+import type { KeyspaceRow } from './placement/keyspaces/keyspaces.js';
 import type { PeerAddress } from './ports/transport.js';
 import type { NodeId } from './ring/ring.js';
-import type { ActorId } from './version/actor.js';
+import type { EvictionPolicy } from './storage/cache/eviction-policy.js';
+import type { ActorId } from './versioning/actor.js';
 import { frameBytesMax, SILENT_MAX_MS } from './wire/limits.js';
 import type { WireOptions } from './wire/wire-options.js';
 

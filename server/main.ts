@@ -2,11 +2,11 @@
 // Memory in large pages where Linux has them: it makes each page when it is first touched, and a start touches hundreds of megabytes.
 // One thread beside the main one for V8's compiler and collector: four, of each node, keep requests from the processors of a small machine.
 import { setFlagsFromString } from 'node:v8';
-import { complain } from './complain.js';
+import { missingLibraryText } from './cli/missing-library.js';
 import { asksFor } from './config/load-config.js';
 import { helpText } from './config/option-table.js';
-import { missingLibraryText } from './missing-library.js';
-import { versionText } from './version.js';
+import { complain } from './process/complain.js';
+import { versionText } from './protocol/product-version.js';
 
 // Young buffers are freed at once, not by a thread that may lack a processor: V8 marks the whole heap where too many are left.
 setFlagsFromString('--no-concurrent-array-buffer-sweeping');
@@ -28,16 +28,14 @@ else await runClient(asked);
 /** Loads no more than this takes: no store, no node. */
 async function runClient(name: 'status' | 'import' | 'export' | 'backup' | 'follow' | 'verify'): Promise<void> {
   const programs = {
-    status: async () => (await import('./status/status.js')).runStatus,
-    import: async () => (await import('./dump-files/import.js')).runImport,
-    export: async () => (await import('./dump-files/export.js')).runExport,
-    backup: async () => (await import('./dump-files/export.js')).runBackup,
-    verify: async () => (await import('./verify/verify.js')).runVerify,
+    status: async () => (await import('./cli/status.js')).runStatus,
+    import: async () => (await import('./cli/import.js')).runImport,
+    export: async () => (await import('./cli/export.js')).runExport,
+    backup: async () => (await import('./cli/export.js')).runBackup,
+    verify: async () => (await import('./cli/verify.js')).runVerify,
     follow: async () => {
       const leaves = argv.some((word) => /^--to(?:=|$)/.test(word));
-      return leaves
-        ? (await import('./leave/follow-to.js')).runFollowTo
-        : (await import('./follow/follow.js')).runFollow;
+      return leaves ? (await import('./cli/follow-to.js')).runFollowTo : (await import('./cli/follow.js')).runFollow;
     },
   };
   const run = await programs[name]();

@@ -1,7 +1,8 @@
 /** Reads and merges at the local replica, as promises. None rejects. */
-import { type Durability, type Replica, STORED } from '../replica/replica.js';
+
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
+import { type Durability, type Replica, STORED } from '../storage/replica/replica.js';
+import type { ObjectBytes } from '../versioning/codec.js';
 
 /** What this node holds of a key, from memory or from the store. The note may follow the object. */
 export function readHeld(replica: Replica, address: Address): Promise<ObjectBytes | null | 'unreadable'> {

@@ -3,19 +3,19 @@
  * already decided whether enough replicas are reachable, so a comparison takes those that are, and possibly none.
  */
 
-import { ask, getFrom, putTo } from '../background/peer-calls.js';
 import { mergeRow, readHeld } from '../background/replica-calls.js';
-import type { Summary } from '../census/tally.js';
-import { inParts } from '../in-parts.js';
+import { inParts } from '../bytes/in-parts.js';
 import { countReachable, type Target } from '../placement/target.js';
 import { sleep } from '../ports/timers.js';
 import type { QuorumDependencies, ReadDependencies } from '../quorum/dependencies.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { encodeSameQuestion, type HeldVersion, isSame as isSameVersion } from '../quorum/same-versions.js';
-import { BUFFER } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
-import { versionFingerprint } from '../version/encoded.js';
+import type { Summary } from '../storage/counts/tally.js';
+import { BUFFER } from '../storage/replica/replica.js';
+import { versionFingerprint } from '../versioning/encoded.js';
 import type { Peer } from '../wire/peer.js';
+import { ask, getFrom, putTo } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { hiddenBy } from './element-rows.js';
 import {

@@ -1,13 +1,13 @@
 /** Answers what the leads of large collections ask. */
 
+import { readable } from '../bytes/byte-fields.js';
+import { decode, encode } from '../bytes/codecs.js';
 import type { Failure } from '../failure.js';
 import type { ReadDependencies } from '../quorum/dependencies.js';
-import { whenKnown } from '../replica/when-known.js';
 import { elementName } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { objectLength, versionFingerprint } from '../version/encoded.js';
-import { readable } from '../wire/byte-fields.js';
-import { decode, encode } from '../wire/codecs.js';
+import { whenKnown } from '../storage/replica/when-known.js';
+import { objectLength, versionFingerprint } from '../versioning/encoded.js';
 import type { AnswerQuery } from '../wire/queries.js';
 import { hideByOwnHead } from './agreement.js';
 import type { Preloading } from './background-work.js';

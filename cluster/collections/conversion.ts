@@ -3,18 +3,18 @@
  * the stored rows in the same form. No element gets a new dot, so conversion never overrides a concurrent write. Pure.
  */
 
-import type { ObjectBytes } from '../version/codec.js';
-import { decodeObject, encodeObject, siblingsIn } from '../version/codec.js';
-import type { Collection, Element } from '../version/collection.js';
-import { decodeCollection, mergeCollections } from '../version/collection.js';
-import { siblingCount } from '../version/encoded.js';
-import { COUNTERS_PER_MS } from '../version/hybrid-clock.js';
-import { COLLECTION, LARGE } from '../version/kinds.js';
-import type { LargeHead } from '../version/large-collection.js';
-import { decodeHead } from '../version/large-collection.js';
-import type { Sibling, VersionVector } from '../version/object.js';
-import { hasSeen, isLive, joinClocks, newerDotFirst } from '../version/object.js';
-import { aheadActorsOf } from '../version/rows-ahead.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { decodeObject, encodeObject, siblingsIn } from '../versioning/codec.js';
+import type { Collection, Element } from '../versioning/collection.js';
+import { decodeCollection, mergeCollections } from '../versioning/collection.js';
+import { siblingCount } from '../versioning/encoded.js';
+import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
+import { COLLECTION, LARGE } from '../versioning/kinds.js';
+import type { LargeHead } from '../versioning/large-collection.js';
+import { decodeHead } from '../versioning/large-collection.js';
+import type { Sibling, VersionVector } from '../versioning/object.js';
+import { hasSeen, isLive, joinClocks, newerDotFirst } from '../versioning/object.js';
+import { aheadActorsOf } from '../versioning/rows-ahead.js';
 import type { KeyHeld } from './data-type.js';
 import { writtenOf } from './element-rows.js';
 import { HEAD_AGAIN_MS, ROW_CLOCK_ENTRIES_MAX } from './limits.js';

@@ -1,13 +1,13 @@
 /** The interface between the cluster and the server's data types. The cluster stores elements and knows no command. */
 
-import type { PackedElements } from '../packed/packed-elements.js';
-import type { CollectionType, Element } from '../version/collection.js';
-import { collectionClock } from '../version/collection.js';
-import type { FoldedSibling } from '../version/counter-fold.js';
-import type { Written } from '../version/encoded.js';
-import { COLLECTION } from '../version/kinds.js';
-import type { Dot, VersionVector } from '../version/object.js';
+import type { CollectionType, Element } from '../versioning/collection.js';
+import { collectionClock } from '../versioning/collection.js';
+import type { FoldedSibling } from '../versioning/counter-fold.js';
+import type { Written } from '../versioning/encoded.js';
+import { COLLECTION } from '../versioning/kinds.js';
+import type { Dot, VersionVector } from '../versioning/object.js';
 import type { ElementChanges, ElementLog } from './element-log.js';
+import type { PackedElements } from './packed/packed-elements.js';
 
 /** The stored state from which a live value is built. */
 export interface KeyHeld {

@@ -1,5 +1,5 @@
 /** When elements of an open collection expire by themselves: the first of a million is found at once. */
-import type { Element } from '../version/collection.js';
+import type { Element } from '../versioning/collection.js';
 
 interface Due {
   readonly ms: number;

@@ -1,9 +1,9 @@
 /** HOT PATH. The writes to one live value since its last commit: the undo log, and the source of the rows to write. */
 
-import { copyOf } from '../short-bytes.js';
-import type { Element } from '../version/collection.js';
-import type { Dot } from '../version/object.js';
-import type { Sums } from '../version/sums.js';
+import { copyOf } from '../bytes/short-bytes.js';
+import type { Element } from '../versioning/collection.js';
+import type { Dot } from '../versioning/object.js';
+import type { Sums } from '../versioning/sums.js';
 
 export interface DotSource {
   nextDot(): Dot;

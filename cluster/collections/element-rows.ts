@@ -1,7 +1,13 @@
-/** The rows of a large collection's elements: `cluster/version/large-collection.ts`. */
+/** The rows of a large collection's elements: `cluster/versioning/large-collection.ts`. */
 
-import { decodeObject, type ObjectBytes, siblingExpiryMs, siblingKind, siblingValueBytes } from '../version/codec.js';
-import { decodeCollection, type Element, mergeElements } from '../version/collection.js';
+import {
+  decodeObject,
+  type ObjectBytes,
+  siblingExpiryMs,
+  siblingKind,
+  siblingValueBytes,
+} from '../versioning/codec.js';
+import { decodeCollection, type Element, mergeElements } from '../versioning/collection.js';
 import {
   dotAt,
   newestLiveSibling,
@@ -9,13 +15,13 @@ import {
   siblingsOffset,
   storedValue,
   type Written,
-} from '../version/encoded.js';
-import { foldSiblings } from '../version/folded.js';
-import { COLLECTION, LARGE, SUMMED } from '../version/kinds.js';
-import { decodeHead, type LargeHead } from '../version/large-collection.js';
-import { isLive, type Sibling, type VersionVector } from '../version/object.js';
-import { isHidden } from '../version/rows-ahead.js';
-import { decodeSummed, encodeSummed } from '../version/sums.js';
+} from '../versioning/encoded.js';
+import { foldSiblings } from '../versioning/folded.js';
+import { COLLECTION, LARGE, SUMMED } from '../versioning/kinds.js';
+import { decodeHead, type LargeHead } from '../versioning/large-collection.js';
+import { isLive, type Sibling, type VersionVector } from '../versioning/object.js';
+import { isHidden } from '../versioning/rows-ahead.js';
+import { decodeSummed, encodeSummed } from '../versioning/sums.js';
 import type { RowRead } from './element-runs.js';
 
 const NOTHING = Buffer.alloc(0);

@@ -2,13 +2,12 @@
  * Elements of a list, or entries of a stream, that were added together share a row, a *run*: a replica then has one row to keep for many
  * elements. A change of one of them writes the run once more, so a run is short. Its row has the name that its first element had.
  *
- * The value of such a row is a collection of its own (`version/collection.ts`). So two versions of a run, from both sides of a cut, merge as
+ * The value of such a row is a collection of its own (`cluster/versioning/collection.ts`). So two versions of a run, from both sides of a cut, merge as
  * small ones do, and what one side has removed stays removed.
  */
-import { UNPACKED_MAX } from '../packed/packed-elements.js';
-import { PackedMap, type Packing } from '../packed/packed-map.js';
-import { allocBytes, textOf } from '../short-bytes.js';
-import type { ActorId } from '../version/actor.js';
+
+import { allocBytes, textOf } from '../bytes/short-bytes.js';
+import type { ActorId } from '../versioning/actor.js';
 import {
   type CollectionType,
   decodeCollection,
@@ -17,11 +16,13 @@ import {
   encodeSeen,
   LIST_PLACE_BYTES,
   STREAM_ENTRY,
-} from '../version/collection.js';
-import type { Written } from '../version/encoded.js';
-import { COLLECTION } from '../version/kinds.js';
-import type { VersionVector } from '../version/object.js';
+} from '../versioning/collection.js';
+import type { Written } from '../versioning/encoded.js';
+import { COLLECTION } from '../versioning/kinds.js';
+import type { VersionVector } from '../versioning/object.js';
 import { LOOSE_RUNS_MAX, RUN_BYTES_MAX, RUN_ELEMENT_BYTES } from './limits.js';
+import { UNPACKED_MAX } from './packed/packed-elements.js';
+import { PackedMap, type Packing } from './packed/packed-map.js';
 
 /** The elements of a row, as it was read. */
 export interface RowRead {
@@ -199,7 +200,7 @@ function sortedByName(elements: readonly Element[]): readonly Element[] {
   return elements;
 }
 
-/** Of a list. A run with elements of both its ends would reach over all others (`census/runs.ts`). */
+/** Of a list. A run with elements of both its ends would reach over all others (`cluster/storage/counts/runs.ts`). */
 function areNeighbours(a: Element, b: Element): boolean {
   let distance = 0;
   for (let at = 0; at < LIST_PLACE_BYTES; at++)

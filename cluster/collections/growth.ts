@@ -4,27 +4,27 @@
  *
  * - Elements that were committed before keep their dots (`conversion.ts`). Their rows commit with the header if possible: left behind
  *   by a crash, they could bring back elements that are removed before the next growth.
- * - Elements of the running batch are written *ahead* (`version/rows-ahead.ts`). Only their own header makes them visible.
+ * - Elements of the running batch are written *ahead* (`cluster/versioning/rows-ahead.ts`). Only their own header makes them visible.
  */
 
+import { inParts } from '../bytes/in-parts.js';
 import type { Failure } from '../failure.js';
-import { inParts } from '../in-parts.js';
 import { endOfTick, sleep } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { beforeWriting } from '../quorum/outcome.js';
 import type { Policy, RowPut, RowsToWrite } from '../quorum/row-put.js';
 import { madeRow } from '../quorum/row-put.js';
 import type { FinalRow } from '../quorum/write-all.js';
-import { LOT_COLLECTION_MIN } from '../replica/limits.js';
 import { type Address, elementName } from '../ring/address.js';
-import { actorBytes } from '../version/actor.js';
-import type { Collection, CollectionType, Element } from '../version/collection.js';
-import type { Written } from '../version/encoded.js';
-import { encodeReplacing } from '../version/encoded.js';
-import type { LargeHead } from '../version/large-collection.js';
-import type { Dot, VersionVector } from '../version/object.js';
-import { hasSeen, joinClocks } from '../version/object.js';
-import { aheadOf } from '../version/rows-ahead.js';
+import { LOT_COLLECTION_MIN } from '../storage/replica/limits.js';
+import { actorBytes } from '../versioning/actor.js';
+import type { Collection, CollectionType, Element } from '../versioning/collection.js';
+import type { Written } from '../versioning/encoded.js';
+import { encodeReplacing } from '../versioning/encoded.js';
+import type { LargeHead } from '../versioning/large-collection.js';
+import type { Dot, VersionVector } from '../versioning/object.js';
+import { hasSeen, joinClocks } from '../versioning/object.js';
+import { aheadOf } from '../versioning/rows-ahead.js';
 import { hiddenBeside, isSwept, rowOfElement, supersededRows, unseenElements } from './conversion.js';
 import { writtenOf } from './element-rows.js';
 import { ElementRuns, together, writtenRun } from './element-runs.js';

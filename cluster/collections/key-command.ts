@@ -1,7 +1,7 @@
 /** A command on one key, as the server hands it to the executor. */
 
 import assert from 'node:assert/strict';
-import type { CollectionType } from '../version/collection.js';
+import type { CollectionType } from '../versioning/collection.js';
 import type { DataType, Side } from './data-type.js';
 import type { DotSource } from './element-log.js';
 import type { LiveValue } from './live-value.js';

@@ -1,18 +1,18 @@
 /** HOT PATH. What an object means for the commands of collections. */
 
 import type { PlacementDependencies } from '../quorum/dependencies.js';
-import type { Elements } from '../replica/elements.js';
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { siblingsIn } from '../version/codec.js';
-import { seenBy } from '../version/collection-fold.js';
-import type { FoldedSibling } from '../version/counter-fold.js';
-import { newestKind, siblingCount } from '../version/encoded.js';
-import { foldSiblings } from '../version/folded.js';
-import { LARGE } from '../version/kinds.js';
-import { decodeHead } from '../version/large-collection.js';
-import type { VersionVector } from '../version/object.js';
-import { isLive } from '../version/object.js';
+import type { Elements } from '../storage/replica/elements.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { siblingsIn } from '../versioning/codec.js';
+import { seenBy } from '../versioning/collection-fold.js';
+import type { FoldedSibling } from '../versioning/counter-fold.js';
+import { newestKind, siblingCount } from '../versioning/encoded.js';
+import { foldSiblings } from '../versioning/folded.js';
+import { LARGE } from '../versioning/kinds.js';
+import { decodeHead } from '../versioning/large-collection.js';
+import type { VersionVector } from '../versioning/object.js';
+import { isLive } from '../versioning/object.js';
 import type { KeyHeld } from './data-type.js';
 
 const NO_SIBLINGS: readonly FoldedSibling[] = [];

@@ -1,15 +1,15 @@
 /** Gives batches the many-row collections of their keys: from the cache, or loaded as far as their commands need them. */
 
 import assert from 'node:assert/strict';
-import type { ChangedRows } from '../census/changed-rows.js';
-import type { Summary } from '../census/tally.js';
 import type { Failure } from '../failure.js';
 import { endOfTick } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { collectionTypeOf } from '../version/collection.js';
-import { decodeHead } from '../version/large-collection.js';
+import type { ChangedRows } from '../storage/counts/changed-rows.js';
+import type { Summary } from '../storage/counts/tally.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { collectionTypeOf } from '../versioning/collection.js';
+import { decodeHead } from '../versioning/large-collection.js';
 import type { Peer } from '../wire/peer.js';
 import { Agreement, isSameSummary } from './agreement.js';
 import type { Preloading } from './background-work.js';

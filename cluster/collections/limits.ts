@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { JOURNALED_RECORD_MAX } from '../journal/limits.js';
 import { WRITE_MS_MAX } from '../quorum/limits.js';
-import { LOT_ROWS_MIN } from '../replica/limits.js';
+import { JOURNALED_RECORD_MAX } from '../storage/journal/limits.js';
+import { LOT_ROWS_MIN } from '../storage/replica/limits.js';
 
 /** A collection that is larger gets a row for each element. */
 export const SMALL_ELEMENTS_MAX = 512;

@@ -1,6 +1,6 @@
 /** HOT PATH. A decoded value with its undo log. Commands cannot tell whether it is stored in one row or in many. */
 
-import type { Element } from '../version/collection.js';
+import type { Element } from '../versioning/collection.js';
 import type { DataType, ScanStep } from './data-type.js';
 import type { ElementChanges, ElementLog } from './element-log.js';
 

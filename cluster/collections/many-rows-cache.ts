@@ -1,10 +1,10 @@
 /** The many-row collections that stay in memory between batches, and which of them go when memory is short. */
 
 import type { Clock } from '../ports/clock.js';
-import type { Replica } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
-import { newestKind } from '../version/encoded.js';
-import { LARGE } from '../version/kinds.js';
+import type { Replica } from '../storage/replica/replica.js';
+import { newestKind } from '../versioning/encoded.js';
+import { LARGE } from '../versioning/kinds.js';
 import { CHEAP_ELEMENTS_MAX, OPEN_ELEMENT_BYTES, OPEN_IDLE_MS, OPEN_SHARE_MAX } from './limits.js';
 import type { ManyRows } from './many-rows.js';
 

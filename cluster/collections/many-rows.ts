@@ -4,14 +4,14 @@
  */
 
 import assert from 'node:assert/strict';
-import { ChangedRows } from '../census/changed-rows.js';
-import type { Elements } from '../replica/elements.js';
+import { hasSameBytes } from '../bytes/short-bytes.js';
 import type { Address } from '../ring/address.js';
-import { hasSameBytes } from '../short-bytes.js';
-import type { Element } from '../version/collection.js';
-import type { Written } from '../version/encoded.js';
-import type { LargeHead } from '../version/large-collection.js';
-import { decodeHead } from '../version/large-collection.js';
+import { ChangedRows } from '../storage/counts/changed-rows.js';
+import type { Elements } from '../storage/replica/elements.js';
+import type { Element } from '../versioning/collection.js';
+import type { Written } from '../versioning/encoded.js';
+import type { LargeHead } from '../versioning/large-collection.js';
+import { decodeHead } from '../versioning/large-collection.js';
 import type { DataType, Gap, KeyHeld } from './data-type.js';
 import { ElementExpiries } from './element-expiries.js';
 import type { ElementChanges } from './element-log.js';

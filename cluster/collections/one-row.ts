@@ -1,13 +1,13 @@
 /** HOT PATH. A value that is stored in the key's own row, and the cache that keeps such values decoded between batches. */
 
-import { inParts } from '../in-parts.js';
+import { inParts } from '../bytes/in-parts.js';
+import { hasSameBytes } from '../bytes/short-bytes.js';
 import type { Address } from '../ring/address.js';
-import { hasSameBytes } from '../short-bytes.js';
-import type { ObjectBytes } from '../version/codec.js';
-import type { Element } from '../version/collection.js';
-import type { Written } from '../version/encoded.js';
-import { siblingCount } from '../version/encoded.js';
-import type { Dot } from '../version/object.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import type { Element } from '../versioning/collection.js';
+import type { Written } from '../versioning/encoded.js';
+import { siblingCount } from '../versioning/encoded.js';
+import type { Dot } from '../versioning/object.js';
 import type { DataType, KeyHeld } from './data-type.js';
 import type { DotSource } from './element-log.js';
 import { ElementLog, NO_DOTS } from './element-log.js';

@@ -9,18 +9,18 @@
  */
 
 import assert from 'node:assert/strict';
-import { beyond } from '../census/runs.js';
 import type { Failure } from '../failure.js';
-import { isLiveRecord } from '../memory/record.js';
-import type { ElementRange } from '../replica/elements.js';
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
-import type { Element } from '../version/collection.js';
-import { STREAM_ENTRY } from '../version/collection.js';
-import { newestDot } from '../version/encoded.js';
-import type { LargeHead } from '../version/large-collection.js';
-import type { VersionVector } from '../version/object.js';
-import { isHidden, waits } from '../version/rows-ahead.js';
+import { isLiveRecord } from '../storage/cache/record.js';
+import { beyond } from '../storage/counts/runs.js';
+import type { ElementRange } from '../storage/replica/elements.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import type { Element } from '../versioning/collection.js';
+import { STREAM_ENTRY } from '../versioning/collection.js';
+import { newestDot } from '../versioning/encoded.js';
+import type { LargeHead } from '../versioning/large-collection.js';
+import type { VersionVector } from '../versioning/object.js';
+import { isHidden, waits } from '../versioning/rows-ahead.js';
 import type { Gap, Side } from './data-type.js';
 import type { ElementExpiries } from './element-expiries.js';
 import { elementsIn } from './element-rows.js';
@@ -45,7 +45,7 @@ interface Unloaded {
   to: string | undefined;
   /** Of elements. */
   count: number;
-  /** See `census/runs.ts`. */
+  /** See `cluster/storage/counts/runs.ts`. */
   readonly reach: number;
   /** Average rows per element. */
   readonly rowShare: number;

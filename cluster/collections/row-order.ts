@@ -2,10 +2,10 @@
  * Sorts the elements of a new collection by name, outside V8's heap. RocksDB takes sorted rows faster, and a replica finds
  * what it has of a lot by one scan (`replica/lots.ts`).
  */
-import { inParts } from '../in-parts.js';
-import { PackedElements } from '../packed/packed-elements.js';
-import type { Element } from '../version/collection.js';
+import { inParts } from '../bytes/in-parts.js';
+import type { Element } from '../versioning/collection.js';
 import { SORTED_AT_ONCE } from './limits.js';
+import { PackedElements } from './packed/packed-elements.js';
 
 /** So many bytes are exact in a number. */
 const KEY_BYTES = 6;

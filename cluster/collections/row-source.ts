@@ -1,17 +1,17 @@
 /** Where the element rows of a collection are read and written: at the local replica, or at the leader if this node is no replica. */
 
-import type { Extent } from '../census/collections.js';
 import type { Failure } from '../failure.js';
 import { StoreError } from '../ports/store.js';
 import type { WriteDependencies } from '../quorum/dependencies.js';
 import { replicate } from '../quorum/replicate.js';
 import type { Policy, RowPut, RowsToWrite } from '../quorum/row-put.js';
-import type { ElementRange, Element as StoredRow } from '../replica/elements.js';
-import type { Replica } from '../replica/replica.js';
-import { whenKnown } from '../replica/when-known.js';
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
-import type { VersionVector } from '../version/object.js';
+import type { Extent } from '../storage/counts/collections.js';
+import type { ElementRange, Element as StoredRow } from '../storage/replica/elements.js';
+import type { Replica } from '../storage/replica/replica.js';
+import { whenKnown } from '../storage/replica/when-known.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import type { VersionVector } from '../versioning/object.js';
 import { END_SHARE, MANY_TIMES_SMALL } from './limits.js';
 
 /** No method rejects. */

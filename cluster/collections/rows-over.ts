@@ -1,11 +1,11 @@
 /** What the sweep (`element-sweep.ts`) makes of single rows. Pure. */
 
-import { isLiveRecord } from '../memory/record.js';
-import { type ActorId, actorBytes } from '../version/actor.js';
-import { decodeObject, encodeObject, type ObjectBytes } from '../version/codec.js';
-import { encodeReplacing, highestCounter, newestDot, siblingCount } from '../version/encoded.js';
-import type { HybridClock } from '../version/hybrid-clock.js';
-import type { Dot } from '../version/object.js';
+import { isLiveRecord } from '../storage/cache/record.js';
+import { type ActorId, actorBytes } from '../versioning/actor.js';
+import { decodeObject, encodeObject, type ObjectBytes } from '../versioning/codec.js';
+import { encodeReplacing, highestCounter, newestDot, siblingCount } from '../versioning/encoded.js';
+import type { HybridClock } from '../versioning/hybrid-clock.js';
+import type { Dot } from '../versioning/object.js';
 import { DELETED } from './element-rows.js';
 
 /**

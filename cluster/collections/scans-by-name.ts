@@ -1,12 +1,12 @@
 /**
  * Scans of a collection that is not open. They go by the order of its rows, so each step reads only what it gives. A name does not fit in a cursor,
  * so the lead remembers where each scan stands. Whoever does not know such a cursor begins the scan anew, in the order that needs no memory
- * (`server/collections/by-name.ts`).
+ * (`server/datatypes/by-name.ts`).
  */
 
 import type { Random } from '../ports/random.js';
-import type { Replica } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
+import type { Replica } from '../storage/replica/replica.js';
 import type { ScanStep } from './data-type.js';
 import type { ScanAsked } from './key-command.js';
 import { NAME_CURSOR_MIN } from './key-command.js';

@@ -13,11 +13,7 @@
  * ```
  */
 
-import { ask, type CallFault } from '../background/peer-calls.js';
-import type { Summary } from '../census/tally.js';
-import type { Routes } from '../placement/routes.js';
-import { DB_COUNT } from '../ring/address.js';
-import { readFields } from '../wire/byte-fields.js';
+import { readFields } from '../bytes/byte-fields.js';
 import {
   type Codec,
   encode,
@@ -30,8 +26,12 @@ import {
   U64,
   type ValueOf,
   where,
-} from '../wire/codecs.js';
+} from '../bytes/codecs.js';
+import type { Routes } from '../placement/routes.js';
+import { DB_COUNT } from '../ring/address.js';
+import type { Summary } from '../storage/counts/tally.js';
 import type { Peer } from '../wire/peer.js';
+import { ask, type CallFault } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { OBJECT, withAddresses } from '../wire/row-fields.js';
 

@@ -10,7 +10,7 @@
  * ```
  */
 
-import { ask } from '../background/peer-calls.js';
+import { readable } from '../bytes/byte-fields.js';
 import type { CommitPart } from '../executor/remote-leaders.js';
 import type { Failure } from '../failure.js';
 import { isReachable } from '../placement/target.js';
@@ -21,8 +21,8 @@ import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 import { beforeWriting, isNothingDone } from '../quorum/outcome.js';
 import { QUORUM_MET, QUORUM_PENDING, Tally } from '../quorum/tally.js';
 import type { FinalRow } from '../quorum/write-all.js';
-import { readable } from '../wire/byte-fields.js';
 import type { Peer } from '../wire/peer.js';
+import { ask } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import type { Grants } from './grants.js';
 import { encodeQuestion, failureIn } from './lock-messages.js';

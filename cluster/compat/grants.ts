@@ -5,21 +5,21 @@
  * nothing was written, and the locks are released.
  */
 
-import { ask } from '../background/peer-calls.js';
+import { readable } from '../bytes/byte-fields.js';
+import { decode, encode } from '../bytes/codecs.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { type LockDependencies, LockSet } from '../executor/lock-set.js';
 import { type Granted, LEADER_GONE, type LockRequest, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
-import type { Durability } from '../memory/waiters.js';
-import type { Peers } from '../peers.js';
+import type { Peers } from '../membership/peers.js';
 import type { Timer } from '../ports/timers.js';
 import { mergeLocally } from '../quorum/merge-locally.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import { type FinalRow, type WriteProgress, writeAll } from '../quorum/write-all.js';
 import type { NodeId } from '../ring/ring.js';
-import { lifeOf } from '../version/actor.js';
-import { readable } from '../wire/byte-fields.js';
-import { decode, encode } from '../wire/codecs.js';
+import type { Durability } from '../storage/cache/waiters.js';
+import { lifeOf } from '../versioning/actor.js';
+import { ask } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { CHECKS_GONE, COMMIT_LATE_MS, GRANT_MS_MAX, GRANTS_CHECK_MS } from './limits.js';
 import { lockMessages } from './lock-messages.js';

@@ -4,26 +4,26 @@
  */
 
 import assert from 'node:assert/strict';
-import type { Extent } from '../census/collections.js';
-import type { Summary } from '../census/tally.js';
+import { type FieldReader, readable, readFields } from '../bytes/byte-fields.js';
+import { decode, encode } from '../bytes/codecs.js';
+import { inPartsOfBytes } from '../bytes/in-parts.js';
 import { isSameSummary, summaryAt } from '../collections/agreement.js';
 import { OPENED_AT_ONCE } from '../collections/limits.js';
 import type { LocalRows, RowSource } from '../collections/row-source.js';
 import type { LockDependencies } from '../executor/lock-set.js';
 import { LEADER_GONE, type LockedKey, type RowsAtLeader } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
-import { inPartsOfBytes } from '../in-parts.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { askAnyway } from '../quorum/eligibility/relay.js';
 import { madeRow, type Policy, type RowPut } from '../quorum/row-put.js';
-import type { Element, ElementRange } from '../replica/elements.js';
 import { type Address, elementName } from '../ring/address.js';
 import { FAILURE } from '../routing/forwarded.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { objectLength } from '../version/encoded.js';
-import type { VersionVector } from '../version/object.js';
-import { type FieldReader, readable, readFields } from '../wire/byte-fields.js';
-import { decode, encode } from '../wire/codecs.js';
+import type { Extent } from '../storage/counts/collections.js';
+import type { Summary } from '../storage/counts/tally.js';
+import type { Element, ElementRange } from '../storage/replica/elements.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { objectLength } from '../versioning/encoded.js';
+import type { VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 import { ASKED_AT_EACH_END, ASKED_BYTES, ASKED_KEPT_MAX, ASKED_TRIES_MAX } from './limits.js';

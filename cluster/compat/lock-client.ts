@@ -12,9 +12,9 @@
  * Every leader gets the rows of all, and rows are final. So any participant can complete a commit that was interrupted.
  */
 
-import { addTo } from '../add-to.js';
 import { within } from '../background/deadline.js';
-import type { CallFault } from '../background/peer-calls.js';
+import { addTo } from '../bytes/add-to.js';
+import { readable } from '../bytes/byte-fields.js';
 import type { RowSource } from '../collections/row-source.js';
 import { LOCK_WAIT_MS_MAX } from '../executor/limits.js';
 import { LOCK_TIMEOUT, type LockSet } from '../executor/lock-set.js';
@@ -29,8 +29,8 @@ import { beforeWriting, isNothingDone, ofPart } from '../quorum/outcome.js';
 import { type FinalRow, type WriteScope, writeAll } from '../quorum/write-all.js';
 import type { NodeId } from '../ring/ring.js';
 import { areElsewhere, fetchAnswers } from '../routing/long-answers.js';
-import { readable } from '../wire/byte-fields.js';
 import type { Peer } from '../wire/peer.js';
+import type { CallFault } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { commitDirectly, ownFirst } from './direct-commit.js';
 import { type Grants, REVOKED } from './grants.js';

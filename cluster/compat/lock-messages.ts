@@ -30,16 +30,7 @@
  * ```
  */
 
-import type { Extent } from '../census/collections.js';
-import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js';
-import type { Failure } from '../failure.js';
-import type { FinalRow } from '../quorum/write-all.js';
-import { BUFFER, type Durability, FSYNC, LOG } from '../replica/replica.js';
-import type { Address } from '../ring/address.js';
-import { FAILURE } from '../routing/forwarded.js';
-import { ACTOR_BYTES, type ActorId } from '../version/actor.js';
-import { objectAlone } from '../version/encoded.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+import { FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
 import {
   type Codec,
   decode,
@@ -54,7 +45,16 @@ import {
   U32,
   U64,
   type ValueOf,
-} from '../wire/codecs.js';
+} from '../bytes/codecs.js';
+import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js';
+import type { Failure } from '../failure.js';
+import type { FinalRow } from '../quorum/write-all.js';
+import type { Address } from '../ring/address.js';
+import { FAILURE } from '../routing/forwarded.js';
+import type { Extent } from '../storage/counts/collections.js';
+import { BUFFER, type Durability, FSYNC, LOG } from '../storage/replica/replica.js';
+import { ACTOR_BYTES, type ActorId } from '../versioning/actor.js';
+import { objectAlone } from '../versioning/encoded.js';
 import { STAMP_BYTES } from '../wire/forward-stamp.js';
 import { CLOCK, checked, OBJECT, withAddresses } from '../wire/row-fields.js';
 

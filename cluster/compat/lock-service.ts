@@ -1,5 +1,7 @@
 /** Serves the lock and commit requests of batches at other nodes (`QUERY_KIND.transaction`). */
 
+import { MalformedFields } from '../bytes/byte-fields.js';
+import { encode } from '../bytes/codecs.js';
 import { mayHaveRows } from '../collections/key-held.js';
 import type { BatchDependencies } from '../executor/batch.js';
 import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js';
@@ -8,8 +10,6 @@ import { isLeader } from '../quorum/key-placement.js';
 import { isNothingDone } from '../quorum/outcome.js';
 import { FAILURE } from '../routing/forwarded.js';
 import { type LongAnswers, NO_ROOM_FOR_ANSWERS } from '../routing/long-answers.js';
-import { MalformedFields } from '../wire/byte-fields.js';
-import { encode } from '../wire/codecs.js';
 import { FRAME_HEADER_BYTES } from '../wire/frames.js';
 import { frameBytesMax } from '../wire/limits.js';
 import type { AnswerQuery } from '../wire/queries.js';

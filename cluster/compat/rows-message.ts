@@ -1,5 +1,3 @@
-import { ELEMENT_ROW, SUMMARY } from '../collections/summary-message.js';
-import type { ElementRange } from '../replica/elements.js';
 import {
   type Codec,
   enumOf,
@@ -12,7 +10,9 @@ import {
   TEXT,
   type ValueOf,
   where,
-} from '../wire/codecs.js';
+} from '../bytes/codecs.js';
+import { ELEMENT_ROW, SUMMARY } from '../collections/summary-message.js';
+import type { ElementRange } from '../storage/replica/elements.js';
 import { CLOCK, OBJECT, withAddresses } from '../wire/row-fields.js';
 
 const IS_BACK = 1;

@@ -9,10 +9,10 @@ import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { leaderOf } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { actorBytes, lifeOf, readActor } from '../version/actor.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { epochOfFlush } from '../version/counter.js';
-import { highestCounter, newestDot, objectAlone, siblingCount } from '../version/encoded.js';
+import { actorBytes, lifeOf, readActor } from '../versioning/actor.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { epochOfFlush } from '../versioning/counter.js';
+import { highestCounter, newestDot, objectAlone, siblingCount } from '../versioning/encoded.js';
 import type { LockedKey } from './locked-key.js';
 import { Slot } from './slot.js';
 

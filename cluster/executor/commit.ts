@@ -11,6 +11,7 @@
  */
 
 import assert from 'node:assert/strict';
+import { inParts } from '../bytes/in-parts.js';
 import { clockAfter } from '../collections/data-type.js';
 import { hiddenBy } from '../collections/element-rows.js';
 import type { Growing } from '../collections/growth.js';
@@ -20,8 +21,6 @@ import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { HEAD_AGAIN_MS, ROWS_WRITTEN_AT_ONCE, SMALL_BYTES_MAX } from '../collections/limits.js';
 import type { DirtyRow, ManyRows } from '../collections/many-rows.js';
 import type { Failure } from '../failure.js';
-import { inParts } from '../in-parts.js';
-import type { Durability } from '../memory/waiters.js';
 import { sleep } from '../ports/timers.js';
 import {
   type BatchListener,
@@ -36,13 +35,14 @@ import { beforeWriting, mayHaveWritten, SharedOutcome } from '../quorum/outcome.
 import { durabilityAlone, storeAlone } from '../quorum/put-alone.js';
 import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
 import { writeAll } from '../quorum/write-all.js';
-import { LOT_ROWS_MIN } from '../replica/limits.js';
-import { clockIn } from '../version/codec.js';
-import { collectionClock, elementCount } from '../version/collection.js';
-import { clockCounter, newestKind, siblingCount, siblingsOffset, storedValue } from '../version/encoded.js';
-import { COUNTERS_PER_MS } from '../version/hybrid-clock.js';
-import { keyExpiryMs } from '../version/key-expiry.js';
-import { COLLECTION, LARGE } from '../version/kinds.js';
+import type { Durability } from '../storage/cache/waiters.js';
+import { LOT_ROWS_MIN } from '../storage/replica/limits.js';
+import { clockIn } from '../versioning/codec.js';
+import { collectionClock, elementCount } from '../versioning/collection.js';
+import { clockCounter, newestKind, siblingCount, siblingsOffset, storedValue } from '../versioning/encoded.js';
+import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
+import { keyExpiryMs } from '../versioning/key-expiry.js';
+import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../wire/limits.js';
 import type { Batch } from './batch.js';
 import { CommitChecks } from './commit-checks.js';

@@ -6,7 +6,7 @@
  * - Programs that arrive in one tick share a batch, and so do those that wait for the same keys.
  */
 
-import { addTo } from '../add-to.js';
+import { addTo } from '../bytes/add-to.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
 import { hasWitness } from '../quorum/batches/batch-write.js';

@@ -1,6 +1,6 @@
 /** Splits programs into groups that can run independently. Each group keeps the order of its jobs. Pure. */
 
-import { addTo } from '../add-to.js';
+import { addTo } from '../bytes/add-to.js';
 import type { Job } from './job.js';
 
 type Grouped = Pick<Job, 'client' | 'mayNeedMore' | 'keys'>;

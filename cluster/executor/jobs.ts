@@ -6,7 +6,7 @@ import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Change } from '../updates/change.js';
 import type { ChangeOutcome } from '../updates/held.js';
-import type { ObjectBytes } from '../version/codec.js';
+import type { ObjectBytes } from '../versioning/codec.js';
 import { Job } from './job.js';
 import type { Keys, ModifyDone, RunWithin } from './keys.js';
 import type { WantedKey } from './locked-key.js';

@@ -4,7 +4,7 @@
  */
 
 import type { Failure } from '../failure.js';
-import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
+import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';

@@ -1,12 +1,13 @@
 /** Reads keys that this node has locked as their leader, and turns what the replicas hold into the state on which jobs run. */
 
+import { inParts } from '../bytes/in-parts.js';
+import { copyOf } from '../bytes/short-bytes.js';
 import { oneRowSibling } from '../collections/conversion.js';
 import { Growth } from '../collections/growth.js';
 import { hideUnder, keyHeld, mayHaveRows } from '../collections/key-held.js';
 import { KEEPS_CHANGING, type LargeCollections } from '../collections/large-collections.js';
 import { loadRows, storeFailure } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
-import { inParts } from '../in-parts.js';
 import { firstReachable } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { ReadDone } from '../quorum/get.js';
@@ -18,13 +19,19 @@ import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
 import { madeRow } from '../quorum/row-put.js';
 import { counterDatedBack, successorOf } from '../quorum/successor.js';
 import type { Address } from '../ring/address.js';
-import { copyOf } from '../short-bytes.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { epochOfFlush } from '../version/counter.js';
-import { highestCounter, joinBytes, newestKind, objectAlone, objectLength, siblingCount } from '../version/encoded.js';
-import { LARGE } from '../version/kinds.js';
-import type { LargeHead } from '../version/large-collection.js';
-import { decodeHead, encodeHead } from '../version/large-collection.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { epochOfFlush } from '../versioning/counter.js';
+import {
+  highestCounter,
+  joinBytes,
+  newestKind,
+  objectAlone,
+  objectLength,
+  siblingCount,
+} from '../versioning/encoded.js';
+import { LARGE } from '../versioning/kinds.js';
+import type { LargeHead } from '../versioning/large-collection.js';
+import { decodeHead, encodeHead } from '../versioning/large-collection.js';
 import { KEYS_READ_AT_ONCE } from './limits.js';
 import type { LockedKey, LockRequest } from './locked-key.js';
 

@@ -4,10 +4,10 @@ import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
 import type { Address } from '../ring/address.js';
 import type { Change } from '../updates/change.js';
-import type { ObjectBytes } from '../version/codec.js';
-import type { CollectionType, Element } from '../version/collection.js';
-import type { Written } from '../version/encoded.js';
-import type { VersionVector } from '../version/object.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import type { CollectionType, Element } from '../versioning/collection.js';
+import type { Written } from '../versioning/encoded.js';
+import type { VersionVector } from '../versioning/object.js';
 import type { KeysExpected } from '../wire/messages.js';
 import type { WantedKey } from './locked-key.js';
 

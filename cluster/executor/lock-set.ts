@@ -11,7 +11,7 @@ import { READ_FRESH_MS, READ_TRIES_MAX } from '../quorum/eligibility/limits.js';
 import { placementOf } from '../quorum/key-placement.js';
 import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
-import { joinBytes } from '../version/encoded.js';
+import { joinBytes } from '../versioning/encoded.js';
 import type { KeyReader, QuorumRead } from './key-reader.js';
 import type { LockHolder, LockTable } from './lock-table.js';
 import type { Granted, LockRequest, WantedKey } from './locked-key.js';

@@ -1,11 +1,11 @@
 /** What is asked of a key's leader, what the leader grants, and why it may not. */
 
-import type { Extent } from '../census/collections.js';
-import type { Summary } from '../census/tally.js';
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
-import type { Dot, VersionVector } from '../version/object.js';
+import type { Extent } from '../storage/counts/collections.js';
+import type { Summary } from '../storage/counts/tally.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import type { Dot, VersionVector } from '../versioning/object.js';
 
 /** A key that a job wants locked. */
 export interface WantedKey {

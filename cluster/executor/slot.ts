@@ -1,6 +1,5 @@
 /** HOT PATH. A locked key within a batch: its object, and its live value once a command has needed that. */
 
-import type { Summary } from '../census/tally.js';
 import type { KeyHeld } from '../collections/data-type.js';
 import type { KeyContext } from '../collections/key-command.js';
 import { keyHeld } from '../collections/key-held.js';
@@ -15,14 +14,15 @@ import { placementOf } from '../quorum/key-placement.js';
 import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
 import { highestSeen, siblingsRefusal, successorOf } from '../quorum/successor.js';
 import type { Address } from '../ring/address.js';
+import type { Summary } from '../storage/counts/tally.js';
 import type { Applying } from '../updates/held.js';
-import type { ActorId } from '../version/actor.js';
-import { readActor } from '../version/actor.js';
-import type { ObjectBytes } from '../version/codec.js';
-import type { Written } from '../version/encoded.js';
-import { newestKind, siblingCount } from '../version/encoded.js';
-import { LARGE } from '../version/kinds.js';
-import type { Dot, VersionVector } from '../version/object.js';
+import type { ActorId } from '../versioning/actor.js';
+import { readActor } from '../versioning/actor.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import type { Written } from '../versioning/encoded.js';
+import { newestKind, siblingCount } from '../versioning/encoded.js';
+import { LARGE } from '../versioning/kinds.js';
+import type { Dot, VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { ENCODED_AT_ONCE_MAX } from './limits.js';
 import type { LockedKey } from './locked-key.js';

@@ -4,8 +4,8 @@ import type { Target } from '../placement/target.js';
 import type { RowsToWrite } from '../quorum/row-put.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
-import type { Written } from '../version/encoded.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import type { Written } from '../versioning/encoded.js';
 import type { Slot } from './slot.js';
 
 /** null: nothing is there. Undefined: it has to be read by a transaction. */

@@ -9,9 +9,10 @@
  *   answer     u16 port for plaintext | u16 port for TLS; 0: none. Little-endian; later versions may append
  * ```
  */
-import { ask } from '../background/peer-calls.js';
+
 import type { NodeId } from '../ring/ring.js';
 import type { Peer } from '../wire/peer.js';
+import { ask } from '../wire/peer-calls.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 import type { Member } from './membership.js';
 

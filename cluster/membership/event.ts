@@ -17,8 +17,9 @@
  *
  * Events with an unknown format or kind are kept and passed on unchanged.
  */
+
+import { readU64, writeU64 } from '../bytes/words.js';
 import type { NodeId } from '../ring/ring.js';
-import { readU64, writeU64 } from '../version/words.js';
 import { TEXT_BYTES_MAX } from './limits.js';
 import type { Member } from './membership.js';
 

@@ -20,8 +20,7 @@
  * ```
  */
 
-import type { NodeId } from '../ring/ring.js';
-import { MalformedFields } from '../wire/byte-fields.js';
+import { MalformedFields } from '../bytes/byte-fields.js';
 import {
   BYTES,
   type Codec,
@@ -39,7 +38,8 @@ import {
   U64,
   UTF8,
   type ValueOf,
-} from '../wire/codecs.js';
+} from '../bytes/codecs.js';
+import type { NodeId } from '../ring/ring.js';
 import { type EventId, LIFE_BYTES } from './event.js';
 import { DIGEST_BYTES, FOUNDERS_ID_BYTES } from './history.js';
 import { FOLDER_BYTES, type HoldingMark } from './holding.js';

@@ -3,10 +3,11 @@
  * nothing changes, that is a hundred bytes, however many nodes there are. News is passed on at once, so several times a
  * second twice as many nodes know it.
  */
-import type { CallFault } from '../background/peer-calls.js';
+
 import type { Timer } from '../ports/timers.js';
 import type { World } from '../ports/world.js';
 import type { NodeId } from '../ring/ring.js';
+import type { CallFault } from '../wire/peer-calls.js';
 import { answerDigest, answerGive, digestOf, giveOf, kinshipOf, type Side } from './gossip-exchange.js';
 import { decodeGossip, encodeGossip, type GossipMessage, type Parcel } from './gossip-message.js';
 import type { Knowledge } from './knowledge.js';

@@ -14,9 +14,10 @@
  * it a primary. It also names its data folder. If a second folder is heard of, the disk was *lost*, and nothing is
  * presumed any more. A declaration of the node replaces both.
  */
+
+import { readU64, writeU64 } from '../bytes/words.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
-import { readU64, writeU64 } from '../version/words.js';
 import { ID_BYTES, readId } from './event.js';
 import type { HoldingChange } from './membership.js';
 

@@ -1,10 +1,11 @@
 /** How the membership reaches other nodes: over links that this node keeps, and at addresses without a known node. */
-import type { CallFault } from '../background/peer-calls.js';
+
 import type { PeerAddress } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
 import type { NodeId } from '../ring/ring.js';
-import { type ActorId, lifeOf } from '../version/actor.js';
+import { type ActorId, lifeOf } from '../versioning/actor.js';
 import type { Peer } from '../wire/peer.js';
+import type { CallFault } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { QuietLog } from '../wire/quiet-log.js';
 import { SeedPeer } from '../wire/seed-peer.js';

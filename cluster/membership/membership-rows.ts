@@ -15,8 +15,8 @@ import { pagesOf } from '../background/store-pages.js';
 import type { Log } from '../ports/log.js';
 import { type Store, StoreError, type StoreWrite } from '../ports/store.js';
 import type { NodeId } from '../ring/ring.js';
-import { kindRange, STORAGE_KIND, storageKey, storedKey } from '../storage/layout.js';
-import { writeRows } from '../storage/store-calls.js';
+import { kindRange, STORAGE_KIND, storageKey, storedKey } from '../storage/disk/layout.js';
+import { writeRows } from '../storage/disk/store-calls.js';
 import { DOT_BYTES, ID_BYTES, type MembershipEvent, readEvent, writeDot } from './event.js';
 import { encodeHolding, FOLDER_BYTES, type Holding, readHolding } from './holding.js';
 

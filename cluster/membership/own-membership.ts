@@ -2,7 +2,7 @@
 import { StoreError } from '../ports/store.js';
 import type { World } from '../ports/world.js';
 import type { NodeId } from '../ring/ring.js';
-import { COUNTER_MAX, HybridClock } from '../version/hybrid-clock.js';
+import { COUNTER_MAX, HybridClock } from '../versioning/hybrid-clock.js';
 import { Audit, THIS_NODE } from './audit.js';
 import { type EventContent, type MembershipEvent, makeEvent, readEvent } from './event.js';
 import { isAlone } from './founding.js';

@@ -1,5 +1,5 @@
 import type { Membership } from '../membership/membership.js';
-import type { PeerSet } from '../peers.js';
+import type { PeerSet } from '../membership/peers.js';
 import type { NodeId, Ring } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 import { isHolder, type Placement, placesOf } from './placement.js';

@@ -1,16 +1,16 @@
 /** What quorum reads and writes use of their node. The layers above implement `HintKeeper` and `KnowsLeads`. */
 
 import type { Counters } from '../counters.js';
-import type { Keyspaces } from '../keyspaces/keyspaces.js';
+import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
 import type { Routes } from '../placement/routes.js';
 import type { LatencyRecorder } from '../ports/latency.js';
 import type { World } from '../ports/world.js';
-import type { Durability, Replica, StoreAnswer, WriteWaiter } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import type { Identity } from '../storage/identity.js';
-import type { ActorId } from '../version/actor.js';
-import type { HybridClock } from '../version/hybrid-clock.js';
+import type { Identity } from '../storage/disk/identity.js';
+import type { Durability, Replica, StoreAnswer, WriteWaiter } from '../storage/replica/replica.js';
+import type { ActorId } from '../versioning/actor.js';
+import type { HybridClock } from '../versioning/hybrid-clock.js';
 import type { KnowsLeads } from './eligibility/knows-leads.js';
 import type { HedgeQueue } from './hedge.js';
 import type { WritesInFlight } from './writes-in-flight.js';

@@ -1,6 +1,6 @@
 /** How durably each replica must store a write. */
-import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
-import { BUFFER, type Durability, FSYNC, LOG } from '../replica/replica.js';
+import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
+import { BUFFER, type Durability, FSYNC, LOG } from '../storage/replica/replica.js';
 
 /** What the durability of a keyspace requires from the replicas of a put. */
 export interface DurabilityPlan {

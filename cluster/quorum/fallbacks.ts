@@ -1,8 +1,8 @@
 import { type Placement, roleAt } from '../placement/placement.js';
 import { countReachable, type Target } from '../placement/target.js';
 import type { NodeId } from '../ring/ring.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { highestCounter } from '../version/encoded.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { highestCounter } from '../versioning/encoded.js';
 import type { Peer } from '../wire/peer.js';
 import type { ReadDependencies } from './dependencies.js';
 

@@ -5,11 +5,11 @@
  * Every other case falls back to a `GetOperation` per key: one whose version differs, and all of them if the replica fails or is late.
  */
 
-import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
+import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { siblingCount } from '../version/encoded.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { siblingCount } from '../versioning/encoded.js';
 import type { Peer, QueryHandler } from '../wire/peer.js';
 import type { ReadDependencies } from './dependencies.js';
 import { GetOperation, type ReadDone } from './get.js';

@@ -5,9 +5,9 @@
  */
 
 import type { Failure } from '../failure.js';
-import { BUFFER, type Durability, LOG, type LoadWaiter } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
+import { BUFFER, type Durability, LOG, type LoadWaiter } from '../storage/replica/replica.js';
+import type { ObjectBytes } from '../versioning/codec.js';
 import {
   highestCounter,
   joinBytes,
@@ -15,7 +15,7 @@ import {
   sameObject,
   siblingCount,
   versionFingerprint,
-} from '../version/encoded.js';
+} from '../versioning/encoded.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { GetHandler, Peer } from '../wire/peer.js';
 import type { ReadDependencies } from './dependencies.js';

@@ -1,6 +1,6 @@
 /** Counters that no clock can have issued. */
 
-import { COUNTER_MAX } from '../version/hybrid-clock.js';
+import { COUNTER_MAX } from '../versioning/hybrid-clock.js';
 import type { ReadDependencies } from './dependencies.js';
 
 const LOG_PERIOD_US = 10_000_000;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { BATCH_BYTES_MAX } from '../journal/limits.js';
-import { DIRTY_SHARE_MAX, HELD_FAST_SHARE_MAX } from '../replica/limits.js';
+import { BATCH_BYTES_MAX } from '../storage/journal/limits.js';
+import { DIRTY_SHARE_MAX, HELD_FAST_SHARE_MAX } from '../storage/replica/limits.js';
 import { OUTSTANDING_MAX } from '../wire/limits.js';
 
 /** An object stores the number of its siblings in 16 bits. */

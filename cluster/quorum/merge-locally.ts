@@ -1,7 +1,7 @@
 import type { Failure } from '../failure.js';
-import { type Durability, REFUSED, STORED } from '../memory/waiters.js';
-import { NO_ROOM, whenKnown } from '../replica/when-known.js';
-import { highestCounter } from '../version/encoded.js';
+import { type Durability, REFUSED, STORED } from '../storage/cache/waiters.js';
+import { NO_ROOM, whenKnown } from '../storage/replica/when-known.js';
+import { highestCounter } from '../versioning/encoded.js';
 import type { WriteDependencies } from './dependencies.js';
 import type { FinalRow } from './write-all.js';
 

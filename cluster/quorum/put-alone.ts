@@ -1,10 +1,10 @@
 import type { Failure } from '../failure.js';
-import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
-import { type Durability, STORED } from '../memory/waiters.js';
+import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
 import type { Address } from '../ring/address.js';
-import { highestCounter, type Written } from '../version/encoded.js';
-import { rowGroupOf } from '../version/row-group.js';
+import { type Durability, STORED } from '../storage/cache/waiters.js';
+import { highestCounter, type Written } from '../versioning/encoded.js';
+import { rowGroupOf } from '../versioning/row-group.js';
 import type { WriteDependencies } from './dependencies.js';
 import { durabilityPlan } from './durability.js';
 import { ofPart } from './outcome.js';

@@ -10,11 +10,18 @@
  */
 
 import type { Failure } from '../failure.js';
-import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
+import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import { type Placement, roleAt } from '../placement/placement.js';
 import { countReachable, isReachable } from '../placement/target.js';
-import { FSYNC, type LoadWaiter, REFUSED, STORED, type StoreAnswer, type WriteWaiter } from '../replica/replica.js';
 import type { NodeId } from '../ring/ring.js';
+import {
+  FSYNC,
+  type LoadWaiter,
+  REFUSED,
+  STORED,
+  type StoreAnswer,
+  type WriteWaiter,
+} from '../storage/replica/replica.js';
 import { isPast } from '../wire/forward-stamp.js';
 import { AS_LEAD } from '../wire/limits.js';
 import type { Peer, PutHandler } from '../wire/peer.js';

@@ -1,13 +1,13 @@
 /** HOT PATH. Serves the reads and writes that other nodes send to this replica. */
 
 import type { Failure } from '../failure.js';
-import { type Durability, type LoadWaiter, REFUSED, STORED, type WriteWaiter } from '../replica/replica.js';
-import { mergeTogether } from '../replica/when-known.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { highestCounter, objectLength, sameObject, versionFingerprint } from '../version/encoded.js';
-import type { RowGroup } from '../version/row-group.js';
+import { type Durability, type LoadWaiter, REFUSED, STORED, type WriteWaiter } from '../storage/replica/replica.js';
+import { mergeTogether } from '../storage/replica/when-known.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { highestCounter, objectLength, sameObject, versionFingerprint } from '../versioning/encoded.js';
+import type { RowGroup } from '../versioning/row-group.js';
 import type { KeysExpected } from '../wire/messages.js';
 import type { Inbound, PeerRequests } from '../wire/peer-service.js';
 import type { QuorumDependencies } from './dependencies.js';

@@ -5,10 +5,10 @@
  * (`quorum-write.ts`): one frame to each node, which applies all of its rows or none, in memory and on its disk.
  */
 
-import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
+import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
-import { whenKnown } from '../replica/when-known.js';
 import type { Address } from '../ring/address.js';
+import { whenKnown } from '../storage/replica/when-known.js';
 import type { WriteDependencies } from './dependencies.js';
 import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from './limits.js';
 import { afterAll } from './outcome.js';

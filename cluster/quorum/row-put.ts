@@ -1,9 +1,9 @@
 /** The arguments and the result of `replicate`. */
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
-import type { Written } from '../version/encoded.js';
-import type { VersionVector } from '../version/object.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import type { Written } from '../versioning/encoded.js';
+import type { VersionVector } from '../versioning/object.js';
 
 /** One row of a write. */
 export interface RowPut {

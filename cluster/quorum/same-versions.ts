@@ -7,10 +7,11 @@
  *   response: for each row u8, 1: this replica serves the key, and holds the version with this fingerprint (0: nothing)
  * ```
  */
-import type { Replica } from '../replica/replica.js';
+
+import { readU16, readU32, writeU16, writeU32 } from '../bytes/words.js';
 import { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
-import { readU16, readU32, writeU16, writeU32 } from '../version/words.js';
+import type { Replica } from '../storage/replica/replica.js';
 import { addressFault, writeKey } from '../wire/messages.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 

@@ -2,8 +2,8 @@
 
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
-import { readActor } from '../version/actor.js';
-import { decodeObject, encodeObject, type ObjectBytes } from '../version/codec.js';
+import { readActor } from '../versioning/actor.js';
+import { decodeObject, encodeObject, type ObjectBytes } from '../versioning/codec.js';
 import {
   clockEntryCount,
   clockHasActor,
@@ -13,8 +13,8 @@ import {
   objectLength,
   siblingCount,
   type Written,
-} from '../version/encoded.js';
-import { put, truncateClock, type VersionedObject, type VersionVector } from '../version/object.js';
+} from '../versioning/encoded.js';
+import { put, truncateClock, type VersionedObject, type VersionVector } from '../versioning/object.js';
 import type { VersioningDependencies } from './dependencies.js';
 import { CLOCK_ENTRIES_LEFT_MAX, SIBLINGS_MAX } from './limits.js';
 import { TOO_LARGE, TOO_MANY_SIBLINGS } from './put-refusals.js';

@@ -5,8 +5,8 @@
 
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { newestLiveSibling } from '../version/encoded.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { newestLiveSibling } from '../versioning/encoded.js';
 import type { QuorumDependencies } from './dependencies.js';
 import { isPrimary } from './key-placement.js';
 import { ANSWER_WITHIN_MS, WRITE_AGAIN_MS, WRITE_MS_MAX } from './limits.js';

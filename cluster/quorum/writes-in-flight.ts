@@ -6,7 +6,7 @@
  * The limit adapts: it shrinks while writes that use most of it are acknowledged slowly, and otherwise grows slowly. A write that waits
  * here has no timeout, whereas one that waits for its replicas fails after the request timeout.
  */
-import type { Replica } from '../replica/replica.js';
+import type { Replica } from '../storage/replica/replica.js';
 import {
   WRITE_BYTES_IN_FLIGHT_MAX,
   WRITE_BYTES_IN_FLIGHT_MIN,

@@ -1,13 +1,13 @@
 /** HOT PATH. The objects of one write: how they are built from its rows, stored and sent. `quorum-write.ts` decides which nodes get them. */
 
+import { SPARE_BYTES_MIN, type SpareBlock, spareMemory } from '../bytes/spare-memory.js';
 import type { Failure } from '../failure.js';
-import { type Durability, STORED, type StoreAnswer, type WriteWaiter } from '../replica/replica.js';
-import { mergeTogether } from '../replica/when-known.js';
 import type { NodeId } from '../ring/ring.js';
-import { SPARE_BYTES_MIN, type SpareBlock, spareMemory } from '../spare-memory.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { highestCounter, replacingBytes } from '../version/encoded.js';
-import type { RowGroup } from '../version/row-group.js';
+import { type Durability, STORED, type StoreAnswer, type WriteWaiter } from '../storage/replica/replica.js';
+import { mergeTogether } from '../storage/replica/when-known.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { highestCounter, replacingBytes } from '../versioning/encoded.js';
+import type { RowGroup } from '../versioning/row-group.js';
 import { UNCOPIED_BYTES_MIN } from '../wire/limits.js';
 import type { Peer, PutHandler } from '../wire/peer.js';
 import type { WriteDependencies } from './dependencies.js';

@@ -13,7 +13,7 @@
  * An element lies in the partition and the keyspace of its owner. So the elements of an owner follow each other in the
  * order of a partition's rows, by their names.
  */
-import { hashOfShort, isTextOf, textOf } from '../short-bytes.js';
+import { hashOfShort, isTextOf, textOf } from '../bytes/short-bytes.js';
 import { type Partition, partitionOf, slotOf } from './slots.js';
 
 /** Stored databases: `db` of an owner is below that. */

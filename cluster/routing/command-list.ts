@@ -7,12 +7,12 @@
  * ```
  */
 
+import { FieldReader, FieldWriter } from '../bytes/byte-fields.js';
+import { BYTES, restOf } from '../bytes/codecs.js';
 import { type CommandRequest, requestBytes } from '../collections/key-command.js';
 import type { Change } from '../updates/change.js';
 import { type Operate, operate } from '../updates/operation.js';
 import { COMMAND_LIST } from '../updates/operations.js';
-import { FieldReader, FieldWriter } from '../wire/byte-fields.js';
-import { BYTES, restOf } from '../wire/codecs.js';
 
 const PARTS = restOf(BYTES);
 

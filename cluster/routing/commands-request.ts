@@ -1,6 +1,7 @@
 /** HOT PATH. Commands on one key that travel to its leader together. Each gets its own answer. */
 
 import assert from 'node:assert/strict';
+import { readable } from '../bytes/byte-fields.js';
 import type { CommandRequest } from '../collections/key-command.js';
 import { CommandsJob } from '../executor/jobs.js';
 import type { CommandDone } from '../executor/keys.js';
@@ -10,7 +11,6 @@ import { isTransientRefusal, noQuorum } from '../quorum/key-placement.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import type { Operate } from '../updates/operation.js';
-import { readable } from '../wire/byte-fields.js';
 import type { Peer } from '../wire/peer.js';
 import { commandChange, decodeAnswers } from './command-list.js';
 import { bareReply, decodeReply, type ForwardedReply } from './forwarded.js';

@@ -1,18 +1,18 @@
 /** HOT PATH. Sends programs to the leader of their keys, in one message. */
 
-import { askWith } from '../background/peer-calls.js';
+import { FieldWriter, readable } from '../bytes/byte-fields.js';
+import { decode } from '../bytes/codecs.js';
 import { byClientAndKeys } from '../executor/job-groups.js';
 import type { ProgramJob } from '../executor/jobs.js';
 import { LEADER_GONE } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
-import { BUFFER } from '../memory/waiters.js';
 import { refusesTime } from '../quorum/impossible-time.js';
 import { isPrimary } from '../quorum/key-placement.js';
-import { FieldWriter, readable } from '../wire/byte-fields.js';
-import { decode } from '../wire/codecs.js';
+import { BUFFER } from '../storage/cache/waiters.js';
 import { encodeStamp } from '../wire/forward-stamp.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { Peer } from '../wire/peer.js';
+import { askWith } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import type { RoutingDependencies } from './dependencies.js';
 import { ANSWERS_MEMORY_BYTES, PROGRAM_OFFERS_MAX } from './limits.js';

@@ -8,7 +8,6 @@
  * A get may have two coordinators at once.
  */
 
-import type { CallFault } from '../background/peer-calls.js';
 import type { Failure } from '../failure.js';
 import { firstReachable, type Target } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
@@ -18,6 +17,7 @@ import { nextPrimary } from '../quorum/replica-choice.js';
 import type { Address } from '../ring/address.js';
 import { encodeStamp } from '../wire/forward-stamp.js';
 import type { Peer } from '../wire/peer.js';
+import type { CallFault } from '../wire/peer-calls.js';
 import type { RoutingDependencies } from './dependencies.js';
 import { encodeRequest, type ForwardedReply, type GetOrPut } from './forwarded.js';
 import { PUT_DEADLINE_MS_MIN, ROUNDS_MAX } from './limits.js';

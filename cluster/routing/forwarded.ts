@@ -17,16 +17,16 @@
  * ```
  */
 
+import { FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
+import { type Codec, decode, FLAG, oneOf, U16, UTF8 } from '../bytes/codecs.js';
 import type { Failure } from '../failure.js';
 import type { Ticket } from '../quorum/batches/receipts.js';
 import type { Address } from '../ring/address.js';
 import { type Change, kindOf, kindWithCode } from '../updates/change.js';
 import { readContext, writeContext } from '../updates/context-field.js';
-import { flagsOf, kindIn, type ObjectBytes, valueFault } from '../version/codec.js';
-import { objectAlone, type Written } from '../version/encoded.js';
-import type { VersionVector } from '../version/object.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
-import { type Codec, decode, FLAG, oneOf, U16, UTF8 } from '../wire/codecs.js';
+import { flagsOf, kindIn, type ObjectBytes, valueFault } from '../versioning/codec.js';
+import { objectAlone, type Written } from '../versioning/encoded.js';
+import type { VersionVector } from '../versioning/object.js';
 import { keyFault } from '../wire/limits.js';
 import { checked, readAddress, writeAddress } from '../wire/row-fields.js';
 

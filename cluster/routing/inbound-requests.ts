@@ -1,12 +1,12 @@
 /** HOT PATH. Serves all requests of peers: those to this replica, the forwarded ones, and queries. */
 
+import { MalformedFields } from '../bytes/byte-fields.js';
 import { NOT_LEADER } from '../executor/locked-key.js';
 import { IS_STRICT, type StrictKeys } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import { isLeader } from '../quorum/key-placement.js';
 import { isNothingDone, lacksRoom } from '../quorum/outcome.js';
 import { ReplicaRequests } from '../quorum/replica-requests.js';
-import { MalformedFields } from '../wire/byte-fields.js';
 import { decodeStamp, STAMP_BYTES } from '../wire/forward-stamp.js';
 import type { Inbound, PeerRequests } from '../wire/inbound-link.js';
 import type { Queries } from '../wire/queries.js';

@@ -6,7 +6,7 @@
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
 import type { Increment } from '../updates/increment.js';
-import type { ObjectBytes } from '../version/codec.js';
+import type { ObjectBytes } from '../versioning/codec.js';
 import { INCREMENTS_SUMMED_MAX } from './limits.js';
 
 /** Receives the new value, and the object after all increments of the sum. */

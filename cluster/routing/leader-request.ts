@@ -14,22 +14,22 @@
  * A repeated update finds out whether it has taken effect: see `applyAgain`.
  */
 
-import type { CallFault } from '../background/peer-calls.js';
+import { copyOf } from '../bytes/short-bytes.js';
 import { OBJECT_ANSWERED_MAX, RETRY_MS } from '../executor/limits.js';
 import { hasReason, KEY_BUSY, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
-import { BUFFER } from '../memory/waiters.js';
 import { isReachable } from '../placement/target.js';
 import { refusesTime } from '../quorum/impossible-time.js';
 import { isLeader, isPrimary, isTransientRefusal, leaderOf, unreachableQuorum } from '../quorum/key-placement.js';
 import { lacksRoom, mayHaveWritten } from '../quorum/outcome.js';
-import { DISK_FULL } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
-import { copyOf } from '../short-bytes.js';
+import { BUFFER } from '../storage/cache/waiters.js';
+import { DISK_FULL } from '../storage/replica/replica.js';
 import type { Change } from '../updates/change.js';
-import { highestCounter } from '../version/encoded.js';
+import { highestCounter } from '../versioning/encoded.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { Peer } from '../wire/peer.js';
+import type { CallFault } from '../wire/peer-calls.js';
 import { isCommand } from './command-list.js';
 import type { RoutingDependencies } from './dependencies.js';
 import { bareReply, changeBytes, type ForwardedReply, type Modification } from './forwarded.js';

@@ -8,13 +8,13 @@
  * ```
  */
 
+import { FieldReader, FieldWriter } from '../bytes/byte-fields.js';
+import { encode } from '../bytes/codecs.js';
 import { REST_QUERY } from '../collections/summary-message.js';
 import { sleep, type Timers } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { askAnyway } from '../quorum/eligibility/relay.js';
 import type { NodeId } from '../ring/ring.js';
-import { FieldReader, FieldWriter } from '../wire/byte-fields.js';
-import { encode } from '../wire/codecs.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { encodeReply, type ForwardedReply } from './forwarded.js';

@@ -1,5 +1,7 @@
 /** The origin's side of exactly-once forwarding: gives requests their ids, and finds the outcome of one whose reply is lost. */
 
+import { readable } from '../bytes/byte-fields.js';
+import { decode, encode } from '../bytes/codecs.js';
 import type { BatchSender } from '../quorum/batches/batch-sender.js';
 import { hasWitness } from '../quorum/batches/batch-write.js';
 import { OUTCOME_QUERY, type OutcomeReport, REPORT, type Receipts, type Ticket } from '../quorum/batches/receipts.js';
@@ -7,8 +9,6 @@ import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { askAnyway } from '../quorum/eligibility/relay.js';
 import { refusesTime } from '../quorum/impossible-time.js';
 import type { Address } from '../ring/address.js';
-import { readable } from '../wire/byte-fields.js';
-import { decode, encode } from '../wire/codecs.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { OUTCOME_MS_MAX } from './limits.js';

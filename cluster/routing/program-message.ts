@@ -1,6 +1,6 @@
 /** The body of `QUERY_KIND.programs` after its stamp, and the response. */
 
-import { BYTES, enumOf, FLAG, fieldsOf, listOf, U8, U64, type ValueOf } from '../wire/codecs.js';
+import { BYTES, enumOf, FLAG, fieldsOf, listOf, U8, U64, type ValueOf } from '../bytes/codecs.js';
 import { OBJECT, withAddresses } from '../wire/row-fields.js';
 
 /** Programs with the same `client` keep their order. The server encodes `request`. */

@@ -3,11 +3,11 @@
  * all clients on one key become one request, and clients that send the same long read share its answer.
  */
 
+import { FieldWriter } from '../bytes/byte-fields.js';
 import { requestBytes } from '../collections/key-command.js';
 import { forwardThrough } from '../quorum/eligibility/relay.js';
 import { isLeader } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
-import { FieldWriter } from '../wire/byte-fields.js';
 import { encodeStamp } from '../wire/forward-stamp.js';
 import type { Peer } from '../wire/peer.js';
 import { type ClientCommand, CommandsRequest } from './commands-request.js';

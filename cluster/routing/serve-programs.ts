@@ -1,5 +1,7 @@
 /** HOT PATH. Runs the programs that other nodes forward to this leader, or declines them with nothing written. */
 
+import { readable } from '../bytes/byte-fields.js';
+import { decode, encode } from '../bytes/codecs.js';
 import type { Batch } from '../executor/batch.js';
 import type { QueuePosition } from '../executor/executor.js';
 import { Job, type JobClient } from '../executor/job.js';
@@ -12,10 +14,8 @@ import { RECEIPT_REPLY_BYTES_MAX } from '../quorum/batches/limits.js';
 import type { TrackedRequest } from '../quorum/batches/receipts.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
-import { newestKind } from '../version/encoded.js';
-import { COLLECTION, LARGE } from '../version/kinds.js';
-import { readable } from '../wire/byte-fields.js';
-import { decode, encode } from '../wire/codecs.js';
+import { newestKind } from '../versioning/encoded.js';
+import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import { decodeStamp, isPast, STAMP_BYTES } from '../wire/forward-stamp.js';
 import type { AnswerQuery } from '../wire/queries.js';
 import type { RoutingDependencies } from './dependencies.js';

@@ -1,5 +1,6 @@
 /** HOT PATH. Runs a request at this node: a get or a put as its coordinator, an update or commands as a job at the key's leader. */
 
+import type { FieldWriter } from '../bytes/byte-fields.js';
 import { CommandsJob, UpdateJob } from '../executor/jobs.js';
 import type { ModifyDone } from '../executor/keys.js';
 import { OBJECT_ANSWERED_MAX } from '../executor/limits.js';
@@ -15,10 +16,9 @@ import { placementOf } from '../quorum/key-placement.js';
 import { replicate } from '../quorum/replicate.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { newestKind } from '../version/encoded.js';
-import { LARGE } from '../version/kinds.js';
-import type { FieldWriter } from '../wire/byte-fields.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { newestKind } from '../versioning/encoded.js';
+import { LARGE } from '../versioning/kinds.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
 import { commandsOf, encodeAnswers } from './command-list.js';
 import type { RoutingDependencies } from './dependencies.js';

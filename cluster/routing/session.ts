@@ -8,7 +8,6 @@
  */
 
 import type { CommandRequest } from '../collections/key-command.js';
-import type { Databases } from '../databases/databases.js';
 import type { QueuePosition } from '../executor/executor.js';
 import type { Job, JobClient } from '../executor/job.js';
 import { CommandsJob, type PortableProgram, ProgramJob, UpdateJob } from '../executor/jobs.js';
@@ -35,12 +34,13 @@ import { afterAll } from '../quorum/outcome.js';
 import { putAlone } from '../quorum/put-alone.js';
 import { replicate, replicateLoaded, replicateSeparately } from '../quorum/replicate.js';
 import type { Policy, ReplicateDone, RowPut } from '../quorum/row-put.js';
+import type { Databases } from '../replicated-config/databases/databases.js';
 import { Address } from '../ring/address.js';
 import type { Change } from '../updates/change.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { newestKind, type Written } from '../version/encoded.js';
-import { LARGE } from '../version/kinds.js';
-import type { VersionVector } from '../version/object.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { newestKind, type Written } from '../versioning/encoded.js';
+import { LARGE } from '../versioning/kinds.js';
+import type { VersionVector } from '../versioning/object.js';
 import type { KeysExpected } from '../wire/messages.js';
 import { ClientChanges } from './client-changes.js';
 import { type ClientOrder, heldKey, heldKeys, ReadUnderWay } from './client-order.js';

@@ -11,9 +11,9 @@ import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
 import type { Address } from '../ring/address.js';
 import type { Change } from '../updates/change.js';
-import type { ObjectBytes } from '../version/codec.js';
-import type { Written } from '../version/encoded.js';
-import type { VersionVector } from '../version/object.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import type { Written } from '../versioning/encoded.js';
+import type { VersionVector } from '../versioning/object.js';
 
 const NO_LEAD: Failure = { code: 'Unavailable', reason: 'no node that has a majority leads the key' };
 

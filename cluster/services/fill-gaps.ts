@@ -10,12 +10,12 @@ import { isPrimary } from '../quorum/key-placement.js';
 import { afterAll } from '../quorum/outcome.js';
 import { replicate } from '../quorum/replicate.js';
 import type { RowPut } from '../quorum/row-put.js';
-import { whenKnown } from '../replica/when-known.js';
 import type { Address } from '../ring/address.js';
 import type { SessionDependencies } from '../routing/session.js';
 import { Session } from '../routing/session.js';
+import { whenKnown } from '../storage/replica/when-known.js';
 import type { Change } from '../updates/change.js';
-import { encodeReplacing } from '../version/encoded.js';
+import { encodeReplacing } from '../versioning/encoded.js';
 
 /** A string for a key that may be missing. */
 export interface Gap {

@@ -3,7 +3,6 @@
  * get does. Then it asks all primaries, again and again, whether they hold these versions.
  */
 
-import { getFrom } from '../background/peer-calls.js';
 import { isSameSummary, summaryAt } from '../collections/agreement.js';
 import type { Failure } from '../failure.js';
 import { isReachable, type Target } from '../placement/target.js';
@@ -12,10 +11,11 @@ import { GetOperation } from '../quorum/get.js';
 import type { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import type { Session } from '../routing/session.js';
-import { decodeObject, type ObjectBytes } from '../version/codec.js';
-import { newestKind, versionFingerprint } from '../version/encoded.js';
-import { LARGE } from '../version/kinds.js';
-import { covers, type VersionVector } from '../version/object.js';
+import { decodeObject, type ObjectBytes } from '../versioning/codec.js';
+import { newestKind, versionFingerprint } from '../versioning/encoded.js';
+import { LARGE } from '../versioning/kinds.js';
+import { covers, type VersionVector } from '../versioning/object.js';
+import { getFrom } from '../wire/peer-calls.js';
 import { HELD_PAUSE_MS } from './limits.js';
 
 /** How long to wait. */

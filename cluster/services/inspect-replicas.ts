@@ -1,14 +1,15 @@
 /** Reads a key at every node of its preference list, for operators who want to see differences. It repairs nothing. */
-import { type CallFault, getFrom } from '../background/peer-calls.js';
+
 import { type Role, roleAt } from '../placement/placement.js';
 import type { Target } from '../placement/target.js';
 import type { PlacementDependencies } from '../quorum/dependencies.js';
-import type { Replica } from '../replica/replica.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { decodeObject } from '../version/codec.js';
-import { objectLength } from '../version/encoded.js';
-import { join, type VersionedObject } from '../version/object.js';
+import type { Replica } from '../storage/replica/replica.js';
+import { decodeObject } from '../versioning/codec.js';
+import { objectLength } from '../versioning/encoded.js';
+import { join, type VersionedObject } from '../versioning/object.js';
+import { type CallFault, getFrom } from '../wire/peer-calls.js';
 
 /**
  * Why a node's object is unknown. `refused`: after a long downtime the node has not validated its data yet. `failed`: the local store

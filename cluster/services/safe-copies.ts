@@ -2,10 +2,11 @@
  * Makes what a replica holds safe from a loss of power, for `WAITAOF`. Another one is asked by `QUERY_KIND.makeSafe`, and answers with
  * one byte when it is done.
  */
-import { ask } from '../background/peer-calls.js';
+
 import type { Target } from '../placement/target.js';
 import type { StoreError } from '../ports/store.js';
-import type { Replica } from '../replica/replica.js';
+import type { Replica } from '../storage/replica/replica.js';
+import { ask } from '../wire/peer-calls.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 
 const NOTHING = Buffer.alloc(0);

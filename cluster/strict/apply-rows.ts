@@ -1,6 +1,6 @@
 /** Brings rows that are decided to all nodes that are to hold them. */
 
-import { addTo } from '../add-to.js';
+import { addTo } from '../bytes/add-to.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { NodeId } from '../ring/ring.js';
 import type { ByPlace, RowsToApply } from './questions.js';

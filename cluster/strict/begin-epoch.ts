@@ -7,7 +7,7 @@
  * ```
  */
 
-import { addTo } from '../add-to.js';
+import { addTo } from '../bytes/add-to.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Reply } from './calls.js';
 import type { ByPlace, PlaceState, PlaceStates } from './questions.js';

@@ -9,13 +9,13 @@
  * ```
  */
 
-import type { PeerSet } from '../peers.js';
+import { FieldReader, FieldWriter, readable } from '../bytes/byte-fields.js';
+import { decode } from '../bytes/codecs.js';
+import type { PeerSet } from '../membership/peers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { askAnyway } from '../quorum/eligibility/relay.js';
 import type { NodeId } from '../ring/ring.js';
 import { areElsewhere, fetchAnswers, type LongAnswers } from '../routing/long-answers.js';
-import { FieldReader, FieldWriter, readable } from '../wire/byte-fields.js';
-import { decode } from '../wire/codecs.js';
 import type { Peer } from '../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
 import { FOLDER_STATE, type Folders } from './folders.js';

@@ -8,7 +8,9 @@
  * ```
  */
 
-import { addTo } from '../add-to.js';
+import { addTo } from '../bytes/add-to.js';
+import { readable } from '../bytes/byte-fields.js';
+import { decode } from '../bytes/codecs.js';
 import { LEADER_GONE } from '../executor/locked-key.js';
 import type { Slot } from '../executor/slot.js';
 import type { StrictTransaction } from '../executor/strict-keys.js';
@@ -19,17 +21,15 @@ import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { TOMBSTONE } from '../updates/held.js';
-import { siblingsIn } from '../version/codec.js';
-import type { Written } from '../version/encoded.js';
-import { foldSiblings } from '../version/folded.js';
-import { joinClocks, type VersionVector } from '../version/object.js';
-import { readable } from '../wire/byte-fields.js';
-import { decode } from '../wire/codecs.js';
+import { tidiedValue } from '../updates/one-value.js';
+import { siblingsIn } from '../versioning/codec.js';
+import type { Written } from '../versioning/encoded.js';
+import { foldSiblings } from '../versioning/folded.js';
+import { joinClocks, type VersionVector } from '../versioning/object.js';
 import { applyRows } from './apply-rows.js';
 import type { Reply } from './calls.js';
 import { askFate } from './fate.js';
 import { AGAIN_MS, END_LATER_MS, FATE_MS_MAX, VOTE_BYTES_MAX } from './limits.js';
-import { tidiedValue } from './one-value.js';
 import { FATE, VERDICT, type Voted } from './questions.js';
 import { noMajority, placeOf, type StrictNode } from './strict-node.js';
 import { Agreements, idsOf, mayBeMajority, type StrictPlace, type Terms, type Vote, type VoteId } from './terms.js';

@@ -1,5 +1,5 @@
 /** A voter of the new list copies from a majority of the old one. Each write that has ended is at one of these. */
-import { Exchange } from '../anti-entropy/exchange.js';
+import { Exchange } from '../repair/anti-entropy/exchange.js';
 import type { NodeId } from '../ring/ring.js';
 import type { ByPlace } from './questions.js';
 import type { StrictNode } from './strict-node.js';

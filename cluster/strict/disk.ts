@@ -14,8 +14,8 @@ import type { Log } from '../ports/log.js';
 import type { Store, StoreWrite } from '../ports/store.js';
 import type { Timer } from '../ports/timers.js';
 import type { World } from '../ports/world.js';
-import { kindRange, STORAGE_KIND, storageKey, storedKey } from '../storage/layout.js';
-import { writeRows } from '../storage/store-calls.js';
+import { kindRange, STORAGE_KIND, storageKey, storedKey } from '../storage/disk/layout.js';
+import { writeRows } from '../storage/disk/store-calls.js';
 import { QuietLog } from '../wire/quiet-log.js';
 import { ROWS_A_STEP, SYNC_LATER_MS } from './limits.js';
 

@@ -1,11 +1,11 @@
 /** The epochs that this node has begun as a lead, and the votes of earlier ones that it has to end. */
 
-import { addTo } from '../add-to.js';
+import { addTo } from '../bytes/add-to.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { lifeOf } from '../version/actor.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { newestDot, siblingCount } from '../version/encoded.js';
+import { lifeOf } from '../versioning/actor.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { newestDot, siblingCount } from '../versioning/encoded.js';
 import { applyRows } from './apply-rows.js';
 import { beginEpoch, type Epoch, type EpochWish, type Founding } from './begin-epoch.js';
 import { askFate } from './fate.js';

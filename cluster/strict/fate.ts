@@ -3,7 +3,7 @@
  * vote is open in that epoch, or it is not.
  */
 
-import { addTo } from '../add-to.js';
+import { addTo } from '../bytes/add-to.js';
 import type { NodeId } from '../ring/ring.js';
 import { type ByPlace, FATE, type PlaceFate } from './questions.js';
 import { leadOfPlace, type StrictNode } from './strict-node.js';

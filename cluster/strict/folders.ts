@@ -5,9 +5,10 @@
  * That is seen by its *mark*, the count of its synced batches. Nodes tell it with each question and answer, and remember those of others. A process
  * that has begun with a lower mark than its folder had before runs on an older copy.
  */
+
+import { decode, encode, fieldsOf, mapOf, NODE_ID, U32, U64 } from '../bytes/codecs.js';
 import type { World } from '../ports/world.js';
 import type { NodeId } from '../ring/ring.js';
-import { decode, encode, fieldsOf, mapOf, NODE_ID, U32, U64 } from '../wire/codecs.js';
 import type { StrictDisk, StrictRows } from './disk.js';
 
 export interface FolderState {

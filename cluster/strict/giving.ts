@@ -1,17 +1,17 @@
 /** Before a lead gives strict keys to a transaction: it has an epoch, no earlier vote on them is open, and its own copy has all that is decided. */
 
-import { addTo } from '../add-to.js';
+import { addTo } from '../bytes/add-to.js';
+import { encode } from '../bytes/codecs.js';
+import { inParts } from '../bytes/in-parts.js';
 import { hideByOwnHead } from '../collections/agreement.js';
 import { loadRows, storeFailure } from '../collections/row-source.js';
 import type { KeysGiven } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
-import { inParts } from '../in-parts.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { highestCounter, newestKind } from '../version/encoded.js';
-import { LARGE } from '../version/kinds.js';
-import { encode } from '../wire/codecs.js';
+import { highestCounter, newestKind } from '../versioning/encoded.js';
+import { LARGE } from '../versioning/kinds.js';
 import type { Peer } from '../wire/peer.js';
 import type { Epochs, OwnEpoch } from './epochs.js';
 import { AGAIN_MS, MAJORITY_WAIT_MS, READS_A_STEP } from './limits.js';

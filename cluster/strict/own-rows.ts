@@ -1,15 +1,16 @@
 /** The rows of strict keys at this node's replica: it takes those that are decided, and shows them to leads and readers. */
+
+import { inParts } from '../bytes/in-parts.js';
 import { storeFailure } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
-import { inParts } from '../in-parts.js';
 import { mergeLocally } from '../quorum/merge-locally.js';
 import type { FinalRow } from '../quorum/write-all.js';
-import { LOG } from '../replica/replica.js';
-import { whenKnown } from '../replica/when-known.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { objectAlone } from '../version/encoded.js';
-import type { VersionVector } from '../version/object.js';
+import { LOG } from '../storage/replica/replica.js';
+import { whenKnown } from '../storage/replica/when-known.js';
+import { objectAlone } from '../versioning/encoded.js';
+import type { VersionVector } from '../versioning/object.js';
 import { ROWS_A_STEP } from './limits.js';
 import type { KeyAsked, KeyRead, RowsToApply } from './questions.js';
 import { placeOf, type StrictNode } from './strict-node.js';

@@ -1,12 +1,9 @@
 /**
  * What nodes ask each other about strict keys (`QUERY_KIND.strict`), and the rows that voters keep. The bytes follow from these tables
- * (`wire/codecs.ts`), so codes and fields are append-only. `calls.ts` has what stands before them.
+ * (`cluster/bytes/codecs.ts`), so codes and fields are append-only. `calls.ts` has what stands before them.
  */
 
-import type { FinalRow } from '../quorum/write-all.js';
-import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { MalformedFields } from '../wire/byte-fields.js';
+import { MalformedFields } from '../bytes/byte-fields.js';
 import {
   type Codec,
   decode,
@@ -23,7 +20,10 @@ import {
   U32,
   U64,
   where,
-} from '../wire/codecs.js';
+} from '../bytes/codecs.js';
+import type { FinalRow } from '../quorum/write-all.js';
+import type { Address } from '../ring/address.js';
+import type { ObjectBytes } from '../versioning/codec.js';
 import { addressIn, CLOCK, OBJECT } from '../wire/row-fields.js';
 import { LISTS_KEPT_MAX } from './limits.js';
 import { PREFIXES, type Prefixes } from './rules.js';

@@ -3,16 +3,16 @@
  * the key. Each write that is decided is then in the rows of one of them. The reads of a turn share one question to each node.
  */
 
-import { addTo } from '../add-to.js';
+import { addTo } from '../bytes/add-to.js';
+import { inParts } from '../bytes/in-parts.js';
 import type { QuickDone } from '../executor/strict-keys.js';
-import { inParts } from '../in-parts.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import type { ObjectBytes } from '../version/codec.js';
-import { joinBytes, objectAlone } from '../version/encoded.js';
+import { tidiedValue } from '../updates/one-value.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { joinBytes, objectAlone } from '../versioning/encoded.js';
 import type { Peer } from '../wire/peer.js';
 import { EXPIRES_SOON_MS, QUICK_READ_MS_MAX, READS_A_STEP } from './limits.js';
-import { tidiedValue } from './one-value.js';
 import { placeOf, type StrictNode } from './strict-node.js';
 import type { StrictPlace, Terms } from './terms.js';
 import type { Voting } from './voting.js';

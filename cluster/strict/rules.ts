@@ -1,6 +1,7 @@
 /** Which keys are strict. All nodes share these rules, whatever their own configuration says. Pure. */
-import type { KeyspaceRow } from '../keyspaces/keyspaces.js';
-import { fieldsOf, listOf, mapOf, TEXT, U8, U64 } from '../wire/codecs.js';
+
+import { fieldsOf, listOf, mapOf, TEXT, U8, U64 } from '../bytes/codecs.js';
+import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 
 /** The N of strict prefixes, the longest first. 0: a prefix within one of these whose keys are not strict. */
 export type Prefixes = ReadonlyMap<string, number>;

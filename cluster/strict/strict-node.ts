@@ -1,16 +1,16 @@
 /** What all parts of this folder need of their node. */
 
-import type { ExchangeNode } from '../anti-entropy/exchange-node.js';
 import type { Pause } from '../background/pause.js';
 import type { LargeCollections } from '../collections/large-collections.js';
-import type { Databases } from '../databases/databases.js';
 import type { LockTable } from '../executor/lock-table.js';
 import type { Failure } from '../failure.js';
 import type { Membership } from '../membership/membership.js';
-import type { PeerSet } from '../peers.js';
+import type { PeerSet } from '../membership/peers.js';
 import type { Placement } from '../placement/placement.js';
 import { firstReachable } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
+import type { ExchangeNode } from '../repair/anti-entropy/exchange-node.js';
+import type { Databases } from '../replicated-config/databases/databases.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { LongAnswers } from '../routing/long-answers.js';

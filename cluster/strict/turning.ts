@@ -3,13 +3,13 @@
  * Each takes three steps, the next one when all have taken the one before. Then the keys are served.
  */
 
+import { readable } from '../bytes/byte-fields.js';
+import { decode, encode, U64 } from '../bytes/codecs.js';
+import type { SharedTexts } from '../replicated-config/shared-texts.js';
+import type { TextState } from '../replicated-config/text-state.js';
 import type { Address } from '../ring/address.js';
 import { ownerKey } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import type { SharedTexts } from '../shared-texts/shared-texts.js';
-import type { TextState } from '../shared-texts/text-state.js';
-import { readable } from '../wire/byte-fields.js';
-import { decode, encode, U64 } from '../wire/codecs.js';
 import type { Peer } from '../wire/peer.js';
 import type { Founding } from './begin-epoch.js';
 import type { StrictRows } from './disk.js';

@@ -9,7 +9,7 @@
  * As a voter it asks about votes that stay open.
  */
 
-import { addTo } from '../add-to.js';
+import { addTo } from '../bytes/add-to.js';
 import type { NodeId } from '../ring/ring.js';
 import { type Founding, statesOf } from './begin-epoch.js';
 import type { Epochs, OwnEpoch } from './epochs.js';

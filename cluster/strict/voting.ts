@@ -1,8 +1,9 @@
 /** This node as a voter: what it has promised, the terms of its places, and the votes that are open. It answers nothing before that is synced. */
-import { isLiveRecord } from '../memory/record.js';
+
+import { decode, encode } from '../bytes/codecs.js';
 import type { Address } from '../ring/address.js';
-import { highestCounter } from '../version/encoded.js';
-import { decode, encode } from '../wire/codecs.js';
+import { isLiveRecord } from '../storage/cache/record.js';
+import { highestCounter } from '../versioning/encoded.js';
 import type { StrictRows } from './disk.js';
 import { COMMITTED_KEPT_US } from './limits.js';
 import {

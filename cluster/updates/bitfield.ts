@@ -7,7 +7,7 @@
  *   answer:  each result: u8 0 (nothing was done), or u8 1 and 8 bytes
  * ```
  */
-import { type FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+import { type FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
 import { type Operate, type Operation, onString, operate } from './operation.js';
 
 /** An integer within a string. */

@@ -2,10 +2,11 @@
  * Read-modify-write as data: the changes that a client can ask for, and how they are applied. What works on one value or
  * one collection is an operation, with a row in `operations.ts`.
  */
-import { type ObjectBytes, siblingsIn } from '../version/codec.js';
-import { foldSiblings } from '../version/folded.js';
-import { isLive } from '../version/object.js';
-import { MalformedFields } from '../wire/byte-fields.js';
+
+import { MalformedFields } from '../bytes/byte-fields.js';
+import { type ObjectBytes, siblingsIn } from '../versioning/codec.js';
+import { foldSiblings } from '../versioning/folded.js';
+import { isLive } from '../versioning/object.js';
 import { DELETE, type DeleteChange } from './delete.js';
 import { EXPIRE, type ExpireChange } from './expire.js';
 import type { Applying, ChangeKind, ChangeOutcome, Held } from './held.js';

@@ -1,6 +1,7 @@
 /** What `IFEQ` and its like want of a string before it is written or deleted. */
-import { xxh3 } from '../version/xxh3.js';
-import { type FieldReader, type FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+
+import { type FieldReader, type FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
+import { xxh3 } from '../versioning/xxh3.js';
 
 // Append-only.
 export const COMPARISONS = ['IFEQ', 'IFNE', 'IFDEQ', 'IFDNE'] as const;

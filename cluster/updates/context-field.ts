@@ -1,7 +1,8 @@
 /** A context among the fields of a forwarded request: what a writer has seen, or undefined. */
-import { decodeClock, encodeClock } from '../version/codec.js';
-import type { VersionVector } from '../version/object.js';
-import { type FieldReader, type FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+
+import { type FieldReader, type FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
+import { decodeClock, encodeClock } from '../versioning/codec.js';
+import type { VersionVector } from '../versioning/object.js';
 
 export function writeContext(writer: FieldWriter, context: VersionVector | undefined): void {
   writer.optionalBytes(context && encodeClock(context));

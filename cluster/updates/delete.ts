@@ -1,5 +1,5 @@
 /** `DEL` and its like. */
-import { hasSeen, isLive, type VersionVector } from '../version/object.js';
+import { hasSeen, isLive, type VersionVector } from '../versioning/object.js';
 import { readContext, writeContext } from './context-field.js';
 import {
   type Applying,

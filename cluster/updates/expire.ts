@@ -1,5 +1,5 @@
 /** `EXPIRE`, `PERSIST` and their like. */
-import { keyExpiryMs } from '../version/key-expiry.js';
+import { keyExpiryMs } from '../versioning/key-expiry.js';
 import {
   type Applying,
   type ChangeKind,

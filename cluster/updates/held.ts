@@ -1,14 +1,14 @@
 /** What a change finds, and what comes of it. */
 
-import type { ActorId } from '../version/actor.js';
-import { collectionClock, encodeSeen } from '../version/collection.js';
-import type { FoldedSibling } from '../version/counter-fold.js';
-import type { Written } from '../version/encoded.js';
-import { COLLECTION, LARGE } from '../version/kinds.js';
-import type { LargeHead } from '../version/large-collection.js';
-import { decodeHead } from '../version/large-collection.js';
-import { type Dot, isLive, joinClocks, type Sibling, type VersionVector } from '../version/object.js';
-import type { FieldReader, FieldWriter } from '../wire/byte-fields.js';
+import type { FieldReader, FieldWriter } from '../bytes/byte-fields.js';
+import type { ActorId } from '../versioning/actor.js';
+import { collectionClock, encodeSeen } from '../versioning/collection.js';
+import type { FoldedSibling } from '../versioning/counter-fold.js';
+import type { Written } from '../versioning/encoded.js';
+import { COLLECTION, LARGE } from '../versioning/kinds.js';
+import type { LargeHead } from '../versioning/large-collection.js';
+import { decodeHead } from '../versioning/large-collection.js';
+import { type Dot, isLive, joinClocks, type Sibling, type VersionVector } from '../versioning/object.js';
 
 /** What a key holds. The newest comes first. */
 export interface Held {

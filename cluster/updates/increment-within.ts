@@ -1,6 +1,7 @@
 /** `INCREX`: adds to a number within bounds, and says when it expires. What is added at several nodes at once adds up. */
-import { type Decimal, decimalText, parseDecimal, unitsAt } from '../version/decimal.js';
-import { FieldReader, FieldWriter, MalformedFields } from '../wire/byte-fields.js';
+
+import { FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
+import { type Decimal, decimalText, parseDecimal, unitsAt } from '../versioning/decimal.js';
 import { type ChangeOutcome, unchanged } from './held.js';
 import { applyIncrement } from './increment.js';
 import { type Operate, type Operation, operate } from './operation.js';

@@ -1,10 +1,11 @@
 /** `INCR` and its like. Also changes of the expiry of a counter. */
 
-import { sharedCopyOf } from '../short-bytes.js';
-import { type ActorId, readActor } from '../version/actor.js';
-import { type ObjectBytes, SIBLING_HEADER_BYTES, siblingExpiryMs, siblingKind } from '../version/codec.js';
-import { decodeCollection } from '../version/collection.js';
-import { timedCollection } from '../version/collection-expiry.js';
+import { MalformedFields } from '../bytes/byte-fields.js';
+import { sharedCopyOf } from '../bytes/short-bytes.js';
+import { type ActorId, readActor } from '../versioning/actor.js';
+import { type ObjectBytes, SIBLING_HEADER_BYTES, siblingExpiryMs, siblingKind } from '../versioning/codec.js';
+import { decodeCollection } from '../versioning/collection.js';
+import { timedCollection } from '../versioning/collection-expiry.js';
 import {
   type Counter,
   counterValue,
@@ -12,14 +13,13 @@ import {
   epochCounterIn,
   increment,
   TOTALS_MAX,
-} from '../version/counter.js';
-import { addToCounter, safeInteger } from '../version/counter-add.js';
-import { countedOn, type FoldedSibling, startingAt } from '../version/counter-fold.js';
-import { type Decimal, decimalText, isInt64, parseDecimal, parseInteger, unitsAt } from '../version/decimal.js';
-import { siblingCount, siblingEnd, siblingsOffset, type Written } from '../version/encoded.js';
-import { COLLECTION, COUNTER } from '../version/kinds.js';
-import { type Dot, isLive } from '../version/object.js';
-import { MalformedFields } from '../wire/byte-fields.js';
+} from '../versioning/counter.js';
+import { addToCounter, safeInteger } from '../versioning/counter-add.js';
+import { countedOn, type FoldedSibling, startingAt } from '../versioning/counter-fold.js';
+import { type Decimal, decimalText, isInt64, parseDecimal, parseInteger, unitsAt } from '../versioning/decimal.js';
+import { siblingCount, siblingEnd, siblingsOffset, type Written } from '../versioning/encoded.js';
+import { COLLECTION, COUNTER } from '../versioning/kinds.js';
+import { type Dot, isLive } from '../versioning/object.js';
 import { type Applying, type ChangeKind, type ChangeOutcome, changed, refused, WRONG_TYPE } from './held.js';
 
 const NOT_AN_INTEGER = 'value is not an integer or out of range';

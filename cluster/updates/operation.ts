@@ -2,7 +2,7 @@
  * A change that computes from what is there, and answers: `APPEND`, `SETBIT` and their like. It travels as the code of its row
  * in `operations.ts` and its arguments as bytes. It runs at the node that coordinates the key, after a read of R replicas.
  */
-import { FieldReader, type FieldWriter } from '../wire/byte-fields.js';
+import { FieldReader, type FieldWriter } from '../bytes/byte-fields.js';
 import {
   type Applying,
   type ChangeOutcome,

@@ -1,5 +1,5 @@
 /** The operations. A new one is a row here and, with what it does, a file of its own or of its type. */
-import { FieldReader, MalformedFields } from '../wire/byte-fields.js';
+import { FieldReader, MalformedFields } from '../bytes/byte-fields.js';
 import { BITFIELD } from './bitfield.js';
 import type { ChangeKind } from './held.js';
 import { refused } from './held.js';

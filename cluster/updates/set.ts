@@ -1,6 +1,7 @@
 /** `SET` with a condition, and all that writes a value depending on what is there. */
-import type { VersionVector } from '../version/object.js';
-import { MalformedFields } from '../wire/byte-fields.js';
+
+import { MalformedFields } from '../bytes/byte-fields.js';
+import type { VersionVector } from '../versioning/object.js';
 import { type Comparison, isMet, readComparison, writeComparison } from './comparison.js';
 import { readContext, writeContext } from './context-field.js';
 import { type ChangeKind, type ChangeOutcome, changed, type Held, refused, unchanged, WRONG_TYPE } from './held.js';

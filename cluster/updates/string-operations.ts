@@ -1,5 +1,5 @@
 /** The operations that compute a new string from the old one. */
-import { FieldWriter } from '../wire/byte-fields.js';
+import { FieldWriter } from '../bytes/byte-fields.js';
 import { type Comparison, isMet, readComparison, writeComparison } from './comparison.js';
 import { type Operate, type Operation, onString, operate, type StringOutcome } from './operation.js';
 

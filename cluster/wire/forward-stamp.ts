@@ -10,9 +10,10 @@
  *   stamp:  process u32, drawn at its start | sent u64, µs on its monotonic clock | within u32, ms
  * ```
  */
+
+import { readU32, readU64, writeU32, writeU64 } from '../bytes/words.js';
 import type { Clock } from '../ports/clock.js';
 import type { NodeId } from '../ring/ring.js';
-import { readU32, readU64, writeU32, writeU64 } from '../version/words.js';
 import { IGNORE_RESULT } from './ignore-result.js';
 import type { Peer } from './peer.js';
 import { type AnswerQuery, QUERY_KIND } from './queries.js';

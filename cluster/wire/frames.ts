@@ -9,8 +9,8 @@
  *   +--------+------+------------+--------------
  * ```
  */
-import { type SpareBlock, spareMemory } from '../spare-memory.js';
-import { readU32, writeU32 } from '../version/words.js';
+import { type SpareBlock, spareMemory } from '../bytes/spare-memory.js';
+import { readU32, writeU32 } from '../bytes/words.js';
 import { CUT_FRAME_BYTES_KEPT, FRAMES_AHEAD_MAX } from './limits.js';
 import type { OutBuffer } from './out-buffer.js';
 

@@ -18,7 +18,7 @@
  */
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 import type { NodeId } from '../ring/ring.js';
-import { ACTOR_BYTES, type ActorId, readActor } from '../version/actor.js';
+import { ACTOR_BYTES, type ActorId, readActor } from '../versioning/actor.js';
 import { CHALLENGE, type ClosingReason, HELLO, messageName, PROOF, READY } from './messages.js';
 import { unsupportedVersion, VERSION_MIN } from './versions.js';
 

@@ -1,4 +1,4 @@
-import type { WriteWaiter } from '../replica/replica.js';
+import type { WriteWaiter } from '../storage/replica/replica.js';
 import type { ReplyHandler } from './peer.js';
 
 /** Ignores the result of a write. For repairs: if one is lost, the next read repairs again. */

@@ -8,12 +8,12 @@
  * ```
  */
 
+import { readU16 } from '../bytes/words.js';
 import type { Link, LinkEvents } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import type { RowGroup } from '../version/row-group.js';
-import { readU16 } from '../version/words.js';
+import type { RowGroup } from '../versioning/row-group.js';
 import { BatchedWriter } from './batched-writer.js';
 import { FRAME_HEADER_BYTES, FrameDecoder, type FrameHandler } from './frames.js';
 import { greetingNodeId, ListeningHandshake, NONCE_BYTES, type PeerIdentity } from './handshake.js';

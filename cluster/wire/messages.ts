@@ -3,11 +3,12 @@
  *
  * Reading never trusts a length. Readers give the reason why a body is not acceptable, or undefined.
  */
+
+import { readU16, readU32, writeU16, writeU32 } from '../bytes/words.js';
 import { Address, NO_ADDRESS } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
-import { objectFault } from '../version/codec.js';
-import { readU16, readU32, writeU16, writeU32 } from '../version/words.js';
+import { objectFault } from '../versioning/codec.js';
 import { appendHeader } from './frames.js';
 import { AS_LEAD, CLOSING_TEXT_BYTES_MAX, DURABILITY_MAX, keyFault } from './limits.js';
 import type { OutBuffer } from './out-buffer.js';

@@ -3,15 +3,15 @@
  * The requests of a turn, or of a few turns, are written together.
  */
 
+import { partOf } from '../bytes/short-bytes.js';
 import type { LatencyRecorder } from '../ports/latency.js';
 import { audit } from '../ports/log.js';
 import type { PeerAddress } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
 import { type Address, NO_ADDRESS } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { partOf } from '../short-bytes.js';
-import { lifeOf } from '../version/actor.js';
-import type { RowGroup } from '../version/row-group.js';
+import { lifeOf } from '../versioning/actor.js';
+import type { RowGroup } from '../versioning/row-group.js';
 import { FRAME_HEADER_BYTES } from './frames.js';
 import type { PeerIdentity } from './handshake.js';
 import { keyFault, RECONNECT_DELAY_MAX_MS, TURN_BATCH_MAX } from './limits.js';

@@ -1,14 +1,14 @@
 /** Addresses and objects among the fields of a message. An address is `db u8 | slot u16 | length u32 | key`. */
 
+import { type FieldReader, type FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
+import { type Codec, fieldsOf, maybe, TEXT, U8, U16 } from '../bytes/codecs.js';
 import { Address, type KeyMark } from '../ring/address.js';
 import type { Partition, Slot } from '../ring/slots.js';
 import { partitionOf, SLOT_COUNT, slotsOf } from '../ring/slots.js';
-import { type ObjectBytes, objectFault } from '../version/codec.js';
-import { decodeSeen, encodeSeen } from '../version/collection.js';
-import { objectAlone } from '../version/encoded.js';
-import type { VersionVector } from '../version/object.js';
-import { type FieldReader, type FieldWriter, MalformedFields } from './byte-fields.js';
-import { type Codec, fieldsOf, maybe, TEXT, U8, U16 } from './codecs.js';
+import { type ObjectBytes, objectFault } from '../versioning/codec.js';
+import { decodeSeen, encodeSeen } from '../versioning/collection.js';
+import { objectAlone } from '../versioning/encoded.js';
+import type { VersionVector } from '../versioning/object.js';
 
 export function writeAddress(
   writer: FieldWriter,

@@ -12,12 +12,13 @@
  *
  * The highest bit of the durability says that the store may get some rows without the others, the next one that they are written as their lead.
  */
+
+import { readU16, readU32, writeU16, writeU32 } from '../bytes/words.js';
 import { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
-import { objectFault } from '../version/codec.js';
-import type { RowGroup } from '../version/row-group.js';
-import { readU16, readU32, writeU16, writeU32 } from '../version/words.js';
+import { objectFault } from '../versioning/codec.js';
+import type { RowGroup } from '../versioning/row-group.js';
 import { appendHeader } from './frames.js';
 import { AS_LEAD, DURABILITY_MAX } from './limits.js';
 import { addressFault, type KeysExpected, PUT_TOGETHER, TARGET_BYTES, writeKey } from './messages.js';

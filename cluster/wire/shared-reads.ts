@@ -5,7 +5,7 @@
  * reads are collected, and passed on once all ready sockets have been read (`ports/node-timers.ts`).
  */
 import net from 'node:net';
-import { BufferView } from '../buffer-view.js';
+import { BufferView } from '../bytes/buffer-view.js';
 import { afterReads } from '../ports/node-timers.js';
 
 /** libuv also asks for this many bytes at a time. */

@@ -1,5 +1,5 @@
 import type { NodeId } from '../ring/ring.js';
-import type { ActorId } from '../version/actor.js';
+import type { ActorId } from '../versioning/actor.js';
 import type { Party } from './handshake.js';
 import { SILENT_MAX_MS } from './limits.js';
 import { VERSION_MAX } from './versions.js';

@@ -1,7 +1,7 @@
 /** Drawings of the experiments: lines over time, and bars in groups, over a logarithmic axis. */
-import { type BarSeries, barsSvgOf, legendOfSeries } from '../drawing/bars.js';
-import { type Axis, colorOf, decadesAxis } from '../drawing/frame.js';
-import { svgOf } from '../drawing/plot.js';
+import { type BarSeries, barsSvgOf, legendOfSeries } from '../harness/drawing/bars.js';
+import { type Axis, colorOf, decadesAxis } from '../harness/drawing/frame.js';
+import { svgOf } from '../harness/drawing/plot.js';
 
 export interface Titles {
   readonly title: string;

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { localNodes, startAll } from '../processes/local-nodes.js';
-import type { NodeProcess } from '../processes/node-process.js';
-import { freePorts } from '../processes/ports.js';
+import { localNodes, startAll } from '../harness/processes/local-nodes.js';
+import type { NodeProcess } from '../harness/processes/node-process.js';
+import { freePorts } from '../harness/processes/ports.js';
 
 const READY_MS = 120_000;
 const STOP_MS = 60_000;

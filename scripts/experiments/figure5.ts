@@ -1,5 +1,5 @@
 /** Dynamo's figure 5: writes into the object buffer against writes into the store itself, p99.9 over time under bursts. */
-import { textTable } from '../bench/text-table.js';
+import { textTable } from '../bench/throughput/text-table.js';
 import { lineChart } from './chart.js';
 import { type Ground, MeasuredCluster, quorumText } from './cluster.js';
 import { Clients, type Due, Figures, msText, runLoad, SHOWN_HEADER, warmUp } from './open-load.js';

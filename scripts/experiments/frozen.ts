@@ -2,10 +2,10 @@
  * Replicas that stand still: five nodes, clients at two of them, and the others are frozen at random (SIGSTOP), one at a time.
  * Clients of a frozen node itself wait for it whatever the cluster does: there are none.
  */
-import { textTable } from '../bench/text-table.js';
-import { infoField } from '../processes/ask.js';
-import type { NodeProcess } from '../processes/node-process.js';
-import { pause } from '../processes/wait.js';
+import { textTable } from '../bench/throughput/text-table.js';
+import { infoField } from '../harness/processes/ask.js';
+import type { NodeProcess } from '../harness/processes/node-process.js';
+import { pause } from '../harness/processes/wait.js';
 import { barChart } from './chart.js';
 import { type Ground, MeasuredCluster, quorumText } from './cluster.js';
 import { Clients, type Due, Figures, runLoad, SHOWN_HEADER, warmUp } from './open-load.js';

@@ -3,10 +3,10 @@
  * one that holds none of them, a lead and two replicas hold them, and the fifth node only stands by.
  */
 import slotOfKey from 'cluster-key-slot';
-import { RequestPipe, requestOf } from '../background/request-pipe.js';
-import { ask } from '../processes/ask.js';
-import { pause, waitUntil } from '../processes/wait.js';
-import { MAIN_THREAD, threadTimes } from '../profile/threads.js';
+import { RequestPipe, requestOf } from '../bench/background/request-pipe.js';
+import { MAIN_THREAD, threadTimes } from '../bench/profile/threads.js';
+import { ask } from '../harness/processes/ask.js';
+import { pause, waitUntil } from '../harness/processes/wait.js';
 import { type Ground, MeasuredCluster } from './cluster.js';
 import { Dice } from './requests.js';
 import type { ServiceTimes } from './service-times.js';

@@ -2,11 +2,11 @@
  * Requests in an open loop, each through a node that the experiment names and counted where it says. A latency counts from when
  * the request was due: a stall is charged to all that would have come meanwhile (no coordinated omission).
  */
-import { Arrivals, nowUs } from '../background/arrivals.js';
-import type { RequestPipe } from '../background/request-pipe.js';
-import { Connections } from '../load/connections.js';
-import { averageMs, emptyHistogram, percentileMs, record } from '../load/latencies.js';
-import { startMetronome } from '../load/metronome.js';
+import { Arrivals, nowUs } from '../bench/background/arrivals.js';
+import type { RequestPipe } from '../bench/background/request-pipe.js';
+import { Connections } from '../bench/load/connections.js';
+import { averageMs, emptyHistogram, percentileMs, record } from '../bench/load/latencies.js';
+import { startMetronome } from '../bench/load/metronome.js';
 
 const HOST = '127.0.0.1';
 /** Answers that have not come so long after the last request count as they are: as errors. */

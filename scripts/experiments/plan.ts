@@ -1,6 +1,6 @@
 /** Which experiments to run, read from the command line. */
 import { parseArgs } from 'node:util';
-import { HELP } from '../processes/command-line.js';
+import { HELP } from '../harness/processes/command-line.js';
 
 export const EXPERIMENTS = ['figure5', 'table2', 'versions', 'quorums', 'frozen', 'sinfonia'] as const;
 export type ExperimentName = (typeof EXPERIMENTS)[number];

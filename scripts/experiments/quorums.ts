@@ -1,7 +1,7 @@
 /** N, R and W against each other (Dynamo, sections 4.5 and 6): what reads and writes cost, and what a reader may miss. */
 import { Redis } from 'ioredis';
-import { textTable } from '../bench/text-table.js';
-import { pause } from '../processes/wait.js';
+import { textTable } from '../bench/throughput/text-table.js';
+import { pause } from '../harness/processes/wait.js';
 import { barChart } from './chart.js';
 import { type Ground, MeasuredCluster, type Quorum, quorumText } from './cluster.js';
 import { Clients, type Due, Figures, msText, runLoad, warmUp } from './open-load.js';

@@ -1,5 +1,5 @@
 /** What clients of the experiments send. */
-import { requestOf } from '../background/request-pipe.js';
+import { requestOf } from '../bench/background/request-pipe.js';
 
 export const KEYS = 5_000;
 const VALUE = 'x'.repeat(100);

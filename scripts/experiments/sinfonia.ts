@@ -3,8 +3,8 @@
  * across transactions, but focus it within one. This machine can't run thirty nodes at full speed, so they are simulated. What their
  * work takes is measured first, on five real ones.
  */
-import { textTable } from '../bench/text-table.js';
-import { barsSvgOf } from '../drawing/bars.js';
+import { textTable } from '../bench/throughput/text-table.js';
+import { barsSvgOf } from '../harness/drawing/bars.js';
 import type { Ground } from './cluster.js';
 import { measureTimes } from './measured-times.js';
 import type { Plan } from './plan.js';

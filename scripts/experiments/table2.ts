@@ -1,7 +1,7 @@
 /** Dynamo's table 2: a client that knows the ring and asks a primary itself, against one that asks any node. */
 import slotOfKey from 'cluster-key-slot';
-import { textTable } from '../bench/text-table.js';
-import { ask } from '../processes/ask.js';
+import { textTable } from '../bench/throughput/text-table.js';
+import { ask } from '../harness/processes/ask.js';
 import { barChart } from './chart.js';
 import { type Ground, MeasuredCluster, quorumText } from './cluster.js';
 import { Clients, Figures, msText, runLoad, warmUp } from './open-load.js';

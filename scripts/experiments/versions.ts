@@ -1,7 +1,7 @@
 /** How many versions reads see (Dynamo, section 6.3): clients read carts, merge them, and write them with their context. */
 import { Redis } from 'ioredis';
-import { textTable } from '../bench/text-table.js';
-import { pause } from '../processes/wait.js';
+import { textTable } from '../bench/throughput/text-table.js';
+import { pause } from '../harness/processes/wait.js';
 import { addItem, readCart } from './cart.js';
 import { barChart } from './chart.js';
 import { type Ground, MeasuredCluster, quorumText } from './cluster.js';

@@ -1,14 +1,14 @@
 import type { Failure } from '../../cluster/failure.js';
-import { TOPIC_KINDS } from '../../cluster/messages/topics.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Clock } from '../../cluster/ports/clock.js';
 import { audit, type Log } from '../../cluster/ports/log.js';
 import type { Timers } from '../../cluster/ports/timers.js';
+import { TOPIC_KINDS } from '../../cluster/services/pubsub/topics.js';
 import { QuietLog } from '../../cluster/wire/quiet-log.js';
-import type { Command, CommandTable } from '../catalogue/command-table.js';
 import type { Config } from '../config/config.js';
 import type { Settings } from '../config/settings.js';
-import type { Subscriptions } from '../subscriptions/subscriptions.js';
+import type { Subscriptions } from '../notifications/pubsub/subscriptions.js';
+import type { Command, CommandTable } from '../protocol/catalog/command-table.js';
 import { AccessLog, type DenialContext, type DenialReason } from './access-log.js';
 import { WAITING_MAX } from './limits.js';
 import { Login } from './login.js';

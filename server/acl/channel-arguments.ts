@@ -1,4 +1,4 @@
-import type { DescribedCommand } from '../catalogue/described-command.js';
+import type { DescribedCommand } from '../protocol/catalog/described-command.js';
 
 interface Channels {
   readonly last: number;

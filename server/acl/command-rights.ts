@@ -1,5 +1,5 @@
-import type { Category } from '../catalogue/categories.js';
-import type { CommandCatalogue, KnownCommand } from '../catalogue/known-commands.js';
+import type { Category } from '../protocol/catalog/categories.js';
+import type { CommandCatalogue, KnownCommand } from '../protocol/catalog/known-commands.js';
 
 /** Which commands may run. */
 export class CommandRights {

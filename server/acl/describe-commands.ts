@@ -1,5 +1,5 @@
-import { CATEGORIES, type Category } from '../catalogue/categories.js';
-import type { KnownCommand } from '../catalogue/known-commands.js';
+import { CATEGORIES, type Category } from '../protocol/catalog/categories.js';
+import type { KnownCommand } from '../protocol/catalog/known-commands.js';
 import type { CommandRights } from './command-rights.js';
 
 /**

@@ -1,8 +1,8 @@
-import type { Command } from '../catalogue/command-table.js';
-import type { DescribedCommand, KeySpec } from '../catalogue/described-command.js';
-import { keyFlags, keyPositions } from '../catalogue/described-command.js';
-import type { KnownCommand } from '../catalogue/known-commands.js';
-import { ARGUMENTS_MAX } from '../resp/limits.js';
+import type { Command } from '../protocol/catalog/command-table.js';
+import type { DescribedCommand, KeySpec } from '../protocol/catalog/described-command.js';
+import { keyFlags, keyPositions } from '../protocol/catalog/described-command.js';
+import type { KnownCommand } from '../protocol/catalog/known-commands.js';
+import { ARGUMENTS_MAX } from '../protocol/resp/limits.js';
 import { deniedChannel } from './channel-arguments.js';
 import type { Selector } from './selector.js';
 import type { User } from './user.js';

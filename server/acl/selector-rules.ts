@@ -1,5 +1,5 @@
 /** The rules for commands, keys and channels, as `ACL SETUSER` of Redis 7.0 reads them. One character for each byte. */
-import { isCategory } from '../catalogue/categories.js';
+import { isCategory } from '../protocol/catalog/categories.js';
 import type { Selector } from './selector.js';
 
 /** Rules that are a single fixed word. */

@@ -1,5 +1,5 @@
-import { compileExactGlob } from '../catalogue/glob.js';
-import type { CommandCatalogue } from '../catalogue/known-commands.js';
+import { compileExactGlob } from '../protocol/catalog/glob.js';
+import type { CommandCatalogue } from '../protocol/catalog/known-commands.js';
 import { CommandRights } from './command-rights.js';
 import { describeCommands } from './describe-commands.js';
 

@@ -1,7 +1,7 @@
 /**
  * The rules of `ACL SETUSER`, of ACL files and of `user` lines, as Redis 7.0 reads them. One character for each byte.
  */
-import { splitInline } from '../resp/inline-command.js';
+import { splitInline } from '../protocol/resp/inline-command.js';
 import { hashPassword, isPasswordHash } from './password.js';
 import { Selector } from './selector.js';
 import type { RuleFault } from './selector-rules.js';

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { CommandTable } from '../catalogue/command-table.js';
-import { CommandCatalogue } from '../catalogue/known-commands.js';
 import type { Config } from '../config/config.js';
 import { ConfigError, splitWords } from '../config/config-lines.js';
 import { replaceFile } from '../config/replace-file.js';
 import type { Settings } from '../config/settings.js';
+import type { CommandTable } from '../protocol/catalog/command-table.js';
+import { CommandCatalogue } from '../protocol/catalog/known-commands.js';
 import { printAclFile, readAclFile } from './acl-file.js';
 import { hasSpaces, RULE_FAULTS, type RuleFault } from './selector-rules.js';
 import { User } from './user.js';

@@ -1,4 +1,4 @@
-import type { CommandCatalogue } from '../catalogue/known-commands.js';
+import type { CommandCatalogue } from '../protocol/catalog/known-commands.js';
 import { Selector } from './selector.js';
 
 /** Redis's setting for payloads of `RESTORE`. We keep and show it, but always check payloads. */

@@ -1,4 +1,4 @@
-import type { Server } from '../server.js';
+import type { Server } from './server.js';
 
 /**
  * What this node calls itself in `INFO` and `HELLO`. Some clients refuse databases, and commands for keys of several slots, where

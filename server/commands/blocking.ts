@@ -1,21 +1,21 @@
 /** Commands that wait until there is something in their keys, such as `BLPOP`. */
 
+import { hasSameBytes, partOf } from '../../cluster/bytes/short-bytes.js';
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Timer } from '../../cluster/ports/timers.js';
 import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
 import type { Address } from '../../cluster/ring/address.js';
-import { hasSameBytes, partOf } from '../../cluster/short-bytes.js';
-import type { CollectionType } from '../../cluster/version/collection.js';
-import { SET_KEYS_MIN } from '../../cluster/waiting/limits.js';
-import type { Outcome } from '../../cluster/waiting/line.js';
-import type { Block } from '../net/client-state.js';
-import type { ClientConnection } from '../net/connection.js';
-import type { Server } from '../server.js';
+import { SET_KEYS_MIN } from '../../cluster/services/blocking/limits.js';
+import type { Outcome } from '../../cluster/services/blocking/line.js';
+import type { CollectionType } from '../../cluster/versioning/collection.js';
+import type { Block } from '../net/connection/client-state.js';
+import type { ClientConnection } from '../net/connection/connection.js';
 import { parseDouble } from './arguments/double.js';
 import { type Attempt, type Attempted, attemptInTurn, attemptOnce, replyOf } from './attempt.js';
 import { type Call, finish } from './command.js';
 import { CommandError, fail, UNBLOCKED } from './command-error.js';
 import { NULL_ARRAY, type Reply } from './reply.js';
+import type { Server } from './server.js';
 import { isShown } from './shown-sibling.js';
 
 const INT64_MAX = 2 ** 63;

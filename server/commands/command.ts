@@ -1,11 +1,11 @@
-import type { ArgumentRow, DescribedCommand } from '../catalogue/described-command.js';
-import { redisCommand } from '../catalogue/redis-commands.js';
-import type { KeyFunction } from '../collections/key-type.js';
-import type { ClientConnection } from '../net/connection.js';
-import type { ReplySlot } from '../net/reply-line.js';
-import type { Server } from '../server.js';
+import type { KeyFunction } from '../datatypes/key-type.js';
+import type { ClientConnection } from '../net/connection/connection.js';
+import type { ReplySlot } from '../net/connection/reply-line.js';
+import type { ArgumentRow, DescribedCommand } from '../protocol/catalog/described-command.js';
+import { redisCommand } from '../protocol/catalog/redis-commands.js';
 import { asCommandError, CommandError } from './command-error.js';
 import { type Reply, respond } from './reply.js';
+import type { Server } from './server.js';
 
 /**
  * A command, or one subcommand of a container, with its handler. What is left out is as Redis says of its command of that

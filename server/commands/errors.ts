@@ -1,10 +1,10 @@
 import type { Failure } from '../../cluster/failure.js';
 import { mayHaveWritten, tooFewRead } from '../../cluster/quorum/outcome.js';
-import type { ReplySlot } from '../net/reply-line.js';
-import type { Server } from '../server.js';
+import type { ReplySlot } from '../net/connection/reply-line.js';
 import { type Call, finish, refuse } from './command.js';
 import { CommandError, caught } from './command-error.js';
 import { OK, type Reply, respond } from './reply.js';
+import type { Server } from './server.js';
 
 /**
  * The error that a client gets for a failure of the cluster. It always has the counts of replicas. Client libraries send a command again after

@@ -1,6 +1,6 @@
 /** The commands by family, as Redis groups them, and how ours differ from Redis. */
-import type { DescribedCommand } from '../catalogue/described-command.js';
-import { REDIS_NAMES, redisCommand } from '../catalogue/redis-commands.js';
+import type { DescribedCommand } from '../protocol/catalog/described-command.js';
+import { REDIS_NAMES, redisCommand } from '../protocol/catalog/redis-commands.js';
 
 /** By the name of the group in `COMMAND DOCS`: what the family is called, and how ours differs in a few words. */
 const FAMILIES: readonly (readonly [group: string, name: string, promise?: string])[] = [

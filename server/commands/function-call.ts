@@ -1,15 +1,15 @@
 /** Calls from programs to the functions of single-key commands. They run at the key's leader, and cause keyspace events. */
 
 import assert from 'node:assert/strict';
+import { binaryText, bytesOfText, partOf } from '../../cluster/bytes/short-bytes.js';
 import type { CommandRequest } from '../../cluster/collections/key-command.js';
 import type { CommandDone, Keys, LongRead } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { ANSWER_PIECE_BYTES } from '../../cluster/routing/limits.js';
-import { binaryText, bytesOfText, partOf } from '../../cluster/short-bytes.js';
-import { KeyRequest, type NamedFunction, namedFunction } from '../collections/key-function.js';
-import type { ReplySlot } from '../net/reply-line.js';
-import type { RespVersion } from '../resp/reply-buffer.js';
+import { KeyRequest, type NamedFunction, namedFunction } from '../datatypes/key-function.js';
+import type { ReplySlot } from '../net/connection/reply-line.js';
+import type { RespVersion } from '../protocol/resp/reply-buffer.js';
 import type { CommandRow } from './command.js';
 import { CommandError } from './command-error.js';
 import { errorOf } from './errors.js';

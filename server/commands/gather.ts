@@ -1,7 +1,7 @@
 import type { Failure } from '../../cluster/failure.js';
 import { SharedOutcome } from '../../cluster/quorum/outcome.js';
-import { BYTES_AT_ONCE, KEYS_A_BATCH, KEYS_AT_ONCE } from '../admission/limits.js';
-import type { TurnGuest } from '../admission/turn-share.js';
+import { BYTES_AT_ONCE, KEYS_A_BATCH, KEYS_AT_ONCE } from '../net/admission/limits.js';
+import type { TurnGuest } from '../net/admission/turn-share.js';
 import type { Call } from './command.js';
 import { respondWith } from './errors.js';
 import type { Reply } from './reply.js';

@@ -1,5 +1,6 @@
 /** Reads and writes of whole keys, for programs. */
 
+import { bytesOfText } from '../../cluster/bytes/short-bytes.js';
 import type { DataType } from '../../cluster/collections/data-type.js';
 import { ElementLog, NO_DOTS } from '../../cluster/collections/element-log.js';
 import { keyHeld } from '../../cluster/collections/key-held.js';
@@ -8,20 +9,19 @@ import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { ReadDone } from '../../cluster/quorum/get.js';
 import type { Address } from '../../cluster/ring/address.js';
-import { bytesOfText } from '../../cluster/short-bytes.js';
 import type { Change } from '../../cluster/updates/change.js';
 import { WRONG_TYPE } from '../../cluster/updates/held.js';
-import { decodeObject, encodeObject, type ObjectBytes } from '../../cluster/version/codec.js';
-import { newestKind } from '../../cluster/version/encoded.js';
-import { COLLECTION, LARGE } from '../../cluster/version/kinds.js';
-import type { VersionVector } from '../../cluster/version/object.js';
-import { KEYS_A_BATCH } from '../admission/limits.js';
-import { ALL_ELEMENTS, encodeRequest } from '../collections/key-function.js';
-import type { Server } from '../server.js';
+import { decodeObject, encodeObject, type ObjectBytes } from '../../cluster/versioning/codec.js';
+import { newestKind } from '../../cluster/versioning/encoded.js';
+import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
+import type { VersionVector } from '../../cluster/versioning/object.js';
+import { ALL_ELEMENTS, encodeRequest } from '../datatypes/key-function.js';
+import { KEYS_A_BATCH } from '../net/admission/limits.js';
 import { fail } from './command-error.js';
 import { errorOf } from './errors.js';
 import { isErrorReply, send } from './function-call.js';
 import { type Steps, waitFor } from './program.js';
+import type { Server } from './server.js';
 
 export const DELETE: Change = { kind: 'delete', context: undefined };
 

@@ -1,14 +1,14 @@
 /** Whether a key has changed since it was read. */
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
-import { decodeObject, encodeClock, type ObjectBytes } from '../../cluster/version/codec.js';
-import { decodeCollection } from '../../cluster/version/collection.js';
-import { newestKind } from '../../cluster/version/encoded.js';
-import { COLLECTION, LARGE } from '../../cluster/version/kinds.js';
-import { MOMENT } from '../collections/sample.js';
-import type { Server } from '../server.js';
+import { decodeObject, encodeClock, type ObjectBytes } from '../../cluster/versioning/codec.js';
+import { decodeCollection } from '../../cluster/versioning/collection.js';
+import { newestKind } from '../../cluster/versioning/encoded.js';
+import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
+import { MOMENT } from '../datatypes/sample.js';
 import { inspect, readRow } from './key-access.js';
 import type { Steps } from './program.js';
+import type { Server } from './server.js';
 import { shownString } from './shown-sibling.js';
 
 /** The state of a key that no replica holds. */

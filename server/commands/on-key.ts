@@ -1,4 +1,4 @@
-/** Rows of commands that are functions of one key: see `../collections/key-function.ts`. */
+/** Rows of commands that are functions of one key: see `../datatypes/key-function.ts`. */
 
 import type { DataType } from '../../cluster/collections/data-type.js';
 import { NO_DOTS } from '../../cluster/collections/element-log.js';
@@ -8,17 +8,17 @@ import { OneRow } from '../../cluster/collections/one-row.js';
 import type { Keys, LongRead } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';
-import { LARGE } from '../../cluster/version/kinds.js';
-import type { ArgumentRow } from '../catalogue/described-command.js';
-import { redisCommand } from '../catalogue/redis-commands.js';
-import type { NamedFunction } from '../collections/key-function.js';
-import { KeyRequest, namedFunction } from '../collections/key-function.js';
-import type { KeyFunction } from '../collections/key-type.js';
-import type { ReplySlot } from '../net/reply-line.js';
-import type { Server } from '../server.js';
+import { LARGE } from '../../cluster/versioning/kinds.js';
+import type { NamedFunction } from '../datatypes/key-function.js';
+import { KeyRequest, namedFunction } from '../datatypes/key-function.js';
+import type { KeyFunction } from '../datatypes/key-type.js';
+import type { ReplySlot } from '../net/connection/reply-line.js';
+import type { ArgumentRow } from '../protocol/catalog/described-command.js';
+import { redisCommand } from '../protocol/catalog/redis-commands.js';
 import { checkKey, checkValues } from './arguments/key-argument.js';
 import { type Call, type CommandRow, type Handler, refuse } from './command.js';
 import { refusesFailure } from './errors.js';
+import type { Server } from './server.js';
 
 const ERROR = 45; // -
 

@@ -1,7 +1,7 @@
 /** HOT PATH. Rows of commands on one collection whose arguments Redis checks before it looks at the key. */
 
 import type { DataType } from '../../cluster/collections/data-type.js';
-import type { KeyCall, KeyFunction } from '../collections/key-type.js';
+import type { KeyCall, KeyFunction } from '../datatypes/key-type.js';
 import type { CommandRow, Handler } from './command.js';
 import { CommandError, caught, fail } from './command-error.js';
 import { onKey } from './on-key.js';

@@ -1,9 +1,9 @@
 /** Commands that remove elements from the first of several keys that has some, at once or when there are any. */
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
-import type { CollectionType } from '../../cluster/version/collection.js';
-import { SET_KEYS_MIN } from '../../cluster/waiting/limits.js';
-import type { ClientConnection } from '../net/connection.js';
+import { SET_KEYS_MIN } from '../../cluster/services/blocking/limits.js';
+import type { CollectionType } from '../../cluster/versioning/collection.js';
+import type { ClientConnection } from '../net/connection/connection.js';
 import { checkKeys } from './arguments/key-argument.js';
 import { type MultiplePop, readMultiplePop } from './arguments/multiple-pop.js';
 import { type Attempt, attemptOnce, ignoreIfWaiting } from './attempt.js';

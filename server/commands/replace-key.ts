@@ -1,10 +1,10 @@
 /** For commands that store their result as a collection. */
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
-import type { Element } from '../../cluster/version/collection.js';
-import type { NamedFunction } from '../collections/key-function.js';
-import { newElement } from '../collections/new-element.js';
-import type { Member } from '../collections/sorted-set.js';
+import type { Element } from '../../cluster/versioning/collection.js';
+import type { NamedFunction } from '../datatypes/key-function.js';
+import { newElement } from '../datatypes/new-element.js';
+import type { Member } from '../datatypes/sorted-set.js';
 import { callFunction, functionOf } from './function-call.js';
 import { DELETE, update } from './key-access.js';
 import { PUSHES } from './lists/push-and-pop.js';

@@ -1,7 +1,7 @@
 /** Replies as values. */
 
-import type { ReplySlot } from '../net/reply-line.js';
-import type { ReplyBuffer } from '../resp/reply-buffer.js';
+import type { ReplySlot } from '../net/connection/reply-line.js';
+import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 
 /**
  * Numbers are integers, strings and buffers are bulk strings, `undefined` is null, and an object or a `Map` is a map. A function writes any other

@@ -1,5 +1,5 @@
-import type { ClientConnection } from '../net/connection.js';
-import type { Server } from '../server.js';
+import type { ClientConnection } from '../net/connection/connection.js';
+import type { Server } from './server.js';
 
 /**
  * Whether `SCAN`, `KEYS` and `DBSIZE` of this client see only the keys of this node, and `PUBSUB` its subscribers, as in Redis Cluster. A

@@ -1,12 +1,12 @@
 import type { Address } from '../../cluster/ring/address.js';
 import { WRONG_TYPE } from '../../cluster/updates/held.js';
-import { type ObjectBytes, siblingExpiryMs, siblingKind } from '../../cluster/version/codec.js';
-import { type CollectionType, collectionTypeOf } from '../../cluster/version/collection.js';
-import { keyExpiryOf } from '../../cluster/version/collection-expiry.js';
-import { shownSibling, siblingCount, siblingValue, storedValue } from '../../cluster/version/encoded.js';
-import { foldedObject } from '../../cluster/version/folded.js';
-import { COLLECTION, LARGE } from '../../cluster/version/kinds.js';
-import type { Server } from '../server.js';
+import { type ObjectBytes, siblingExpiryMs, siblingKind } from '../../cluster/versioning/codec.js';
+import { type CollectionType, collectionTypeOf } from '../../cluster/versioning/collection.js';
+import { keyExpiryOf } from '../../cluster/versioning/collection-expiry.js';
+import { shownSibling, siblingCount, siblingValue, storedValue } from '../../cluster/versioning/encoded.js';
+import { foldedObject } from '../../cluster/versioning/folded.js';
+import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
+import type { Server } from './server.js';
 
 /** Whether all concurrent writes of the key are kept for the application to merge. If not, only the newest counts. */
 export function keepsSiblings(server: Server, address: Address): boolean {

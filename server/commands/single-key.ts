@@ -2,7 +2,7 @@
 
 import type { Address } from '../../cluster/ring/address.js';
 import type { Change } from '../../cluster/updates/change.js';
-import type { ObjectBytes } from '../../cluster/version/codec.js';
+import type { ObjectBytes } from '../../cluster/versioning/codec.js';
 import { keyAt } from './arguments/key-argument.js';
 import { type Call, refuse } from './command.js';
 import { fail } from './command-error.js';

@@ -5,9 +5,9 @@
 
 import { TRANSACTION_KEYS_MAX } from '../../cluster/executor/limits.js';
 import type { WantedKey } from '../../cluster/executor/locked-key.js';
-import type { Command } from '../catalogue/command-table.js';
-import { answersAtOnce, keyPositions } from '../catalogue/described-command.js';
-import { ReplySlot } from '../net/reply-line.js';
+import { ReplySlot } from '../net/connection/reply-line.js';
+import type { Command } from '../protocol/catalog/command-table.js';
+import { answersAtOnce, keyPositions } from '../protocol/catalog/described-command.js';
 import { keptCall } from './blocking.js';
 import type { Call, Handler } from './command.js';
 import { refusesFailure } from './errors.js';

@@ -1,4 +1,4 @@
-import type { ArgumentRow } from '../catalogue/described-command.js';
+import type { ArgumentRow } from '../protocol/catalog/described-command.js';
 import type { CommandRow, Handler } from './command.js';
 import { respond, simple } from './reply.js';
 

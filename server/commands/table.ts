@@ -1,7 +1,6 @@
-import type { DescribedCommand } from '../catalogue/described-command.js';
-import type { NamedFunction } from '../collections/key-function.js';
-import { namedFunction } from '../collections/key-function.js';
-import { replicaCommands } from '../leave/replica-commands.js';
+import type { NamedFunction } from '../datatypes/key-function.js';
+import { namedFunction } from '../datatypes/key-function.js';
+import type { DescribedCommand } from '../protocol/catalog/described-command.js';
 import { absentFeatures } from './absent-features.js';
 import { aclCommands } from './acl/acl.js';
 import { configCommands } from './admin/config.js';
@@ -51,6 +50,7 @@ import { pushAndPopCommands } from './lists/push-and-pop.js';
 import { publishingCommands } from './pubsub/publishing.js';
 import { pubsubCommands } from './pubsub/pubsub.js';
 import { subscribingCommands } from './pubsub/subscribing.js';
+import { replicaCommands } from './replication/replica-commands.js';
 import { functionCommands } from './scripting/functions.js';
 import { scriptCommands } from './scripting/scripts.js';
 import { combinationCommands } from './sets/combinations.js';

@@ -1,4 +1,4 @@
-import { splitInline } from '../resp/inline-command.js';
+import { splitInline } from '../protocol/resp/inline-command.js';
 import { bytesOf, textFault, textLines } from './text-lines.js';
 
 /** One option as it was given, and where. */

@@ -1,5 +1,5 @@
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
 import { PEER_PORT_OFFSET } from '../../cluster/membership/peer-text.js';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import { SILENT_MAX_MS } from '../../cluster/wire/limits.js';
 import { ConfigError } from './config-lines.js';
 import { parseKeyspaces } from './keyspace-line.js';

@@ -1,6 +1,6 @@
 /** `rename-command` */
-import { NAME_BYTES_MAX } from '../catalogue/command-table.js';
-import { REDIS_NAMES } from '../catalogue/redis-commands.js';
+import { NAME_BYTES_MAX } from '../protocol/catalog/command-table.js';
+import { REDIS_NAMES } from '../protocol/catalog/redis-commands.js';
 import { ConfigError } from './config-lines.js';
 import type { ForeignValues } from './redis-options.js';
 

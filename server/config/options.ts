@@ -1,10 +1,10 @@
 import { parsePeer, parseSeed } from '../../cluster/membership/peer-text.js';
-import { EVICTION_POLICIES } from '../../cluster/memory/eviction-policy.js';
 import { DB_COUNT } from '../../cluster/ring/address.js';
+import { EVICTION_POLICIES } from '../../cluster/storage/cache/eviction-policy.js';
 import { PEER_TIMEOUT_MS_MAX, SILENT_MAX_MS } from '../../cluster/wire/limits.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
-import { REDIS_VERSION } from '../commands/version.js';
-import { SLOW_ENTRIES_MAX } from '../observe/limits.js';
+import { SLOW_ENTRIES_MAX } from '../monitoring/node/limits.js';
+import { REDIS_VERSION } from '../protocol/redis-version.js';
 import { eventClasses } from './event-classes.js';
 import { type OptionRow, row } from './option-row.js';
 import { bytes, file, integer, listOf, milliseconds, oneOf, powerOfTwo, size, text, yesNo } from './option-types.js';

@@ -1,6 +1,6 @@
 import { chmodSync, closeSync, fsyncSync, openSync, renameSync, rmSync, statSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { syncFolder } from '../../cluster/storage/node-sync.js';
+import { syncFolder } from '../../cluster/storage/disk/node-sync.js';
 
 const NEW_ONLY = 'wx';
 

@@ -1,6 +1,6 @@
 /** `CONFIG REWRITE`: writes the present options into the text of a configuration file. */
 import { isUtf8 } from 'node:buffer';
-import { quoted } from '../observe/quoted.js';
+import { quoted } from '../protocol/quoted.js';
 import { ALL_OPTIONS, type Config, optionRow, shownValue } from './config.js';
 import { isComment, splitWords } from './config-lines.js';
 import { usualName } from './option-aliases.js';

@@ -6,8 +6,8 @@ import type {
   NamedKey,
   QueuesReport,
   SlowLogReport,
-} from '../insight/report-fields.js';
-import type { StatusReport } from '../insight/status-report.js';
+} from '../monitoring/cluster/report-fields.js';
+import type { StatusReport } from '../monitoring/cluster/status-report.js';
 
 type Nothing = Record<string, never>;
 

@@ -2,8 +2,8 @@
 import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
 import { QuietLog } from '../../cluster/wire/quiet-log.js';
-import { OpenPorts } from '../net/open-ports.js';
-import type { Server } from '../server.js';
+import type { Server } from '../commands/server.js';
+import { OpenPorts } from '../net/connection/open-ports.js';
 import type { Adopt } from './inside-client.js';
 import { SOCKET_IDLE_MS, SOCKETS_MAX } from './limits.js';
 import { Requests } from './requests.js';

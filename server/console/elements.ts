@@ -1,6 +1,7 @@
 /** The elements of a collection, a page at a time. */
-import { INDEX_MAX } from '../collections/array-names.js';
-import type { NodeReply } from '../dump-files/node-client.js';
+
+import type { NodeReply } from '../client/node-client.js';
+import { INDEX_MAX } from '../datatypes/array-names.js';
 import type { ElementPage } from './api-fields.js';
 import type { InsideClient } from './inside-client.js';
 import { PAGE_SIZE } from './limits.js';

@@ -2,10 +2,10 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { denialOf } from '../acl/permission.js';
-import { NodeClient, type NodeReply } from '../dump-files/node-client.js';
-import type { ClientConnection, ClientSocket } from '../net/connection.js';
-import type { Server } from '../server.js';
-import type { Credentials } from '../status/ask-node.js';
+import type { Credentials } from '../client/ask-node.js';
+import { NodeClient, type NodeReply } from '../client/node-client.js';
+import type { Server } from '../commands/server.js';
+import type { ClientConnection, ClientSocket } from '../net/connection/connection.js';
 import { Refusal } from './refusal.js';
 
 /** Has the node take a connection that did not come through a port. */

@@ -1,6 +1,6 @@
 /** One key: what each replica holds, and the siblings of a string. */
 import { createHash } from 'node:crypto';
-import type { NodeReply } from '../dump-files/node-client.js';
+import type { NodeReply } from '../client/node-client.js';
 import type { Copies, Replica, ShownKey } from './api-fields.js';
 import { lengthOf } from './elements.js';
 import type { InsideClient } from './inside-client.js';

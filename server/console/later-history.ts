@@ -1,5 +1,5 @@
 /** The page asks only for the steps that it lacks, and joins them to those that it has. */
-import type { HistoryReport, Series } from '../insight/report-fields.js';
+import type { HistoryReport, Series } from '../monitoring/cluster/report-fields.js';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,5 +1,5 @@
 /** Reads the node's replies, which are in RESP2. */
-import type { NodeReply } from '../dump-files/node-client.js';
+import type { NodeReply } from '../client/node-client.js';
 import type { Excerpt } from './api-fields.js';
 import { ELEMENT_BYTES_MAX } from './limits.js';
 

@@ -2,10 +2,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { hostname } from 'node:os';
 import { extname } from 'node:path';
-import { metricsText } from '../metrics/metrics.js';
-import type { Server } from '../server.js';
-import type { Credentials } from '../status/ask-node.js';
-import { versionText } from '../version.js';
+import type { Credentials } from '../client/ask-node.js';
+import type { Server } from '../commands/server.js';
+import { metricsText } from '../monitoring/metrics/metrics.js';
+import { versionText } from '../protocol/product-version.js';
 import { answerOf } from './answers.js';
 import type { Welcome } from './api-fields.js';
 import files from './files.built.js';

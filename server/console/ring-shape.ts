@@ -1,5 +1,5 @@
 /** The geometry of the ring on the page. A place on it is a part of the whole turn: 0 is at the top, 0.25 at the right. */
-import type { NodeStatus } from '../status/status-fields.js';
+import type { NodeStatus } from '../monitoring/status/status-fields.js';
 
 export interface Span {
   readonly from: number;

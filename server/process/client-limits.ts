@@ -1,6 +1,6 @@
 import type { Config } from '../config/config.js';
 import type { Settings } from '../config/settings.js';
-import type { ClientLimits } from '../net/limits.js';
+import type { ClientLimits } from '../net/connection/limits.js';
 
 /** The present limits for clients. `CONFIG SET` takes effect at once. */
 export function clientLimitsOf(settings: Settings): ClientLimits {

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { type Config, standsAlone } from '../config/config.js';
 import { ConfigError } from '../config/config-lines.js';
 import { SOCKETS_MAX } from '../console/limits.js';
-import { refusedMax } from '../net/limits.js';
+import { refusedMax } from '../net/connection/limits.js';
 
 /** For the process itself, its logs, the journal, and what is open for a moment. */
 const OWN = 48;

@@ -1,6 +1,6 @@
 import { accessSync, constants, existsSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { syncFolder } from '../../cluster/storage/node-sync.js';
+import { syncFolder } from '../../cluster/storage/disk/node-sync.js';
 import { ConfigError } from '../config/config-lines.js';
 
 /**

@@ -10,10 +10,10 @@ import {
 } from '../../cluster/membership/static-membership.js';
 import type { NodeOptions } from '../../cluster/options.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
-import { evictionPolicy } from '../admission/eviction.js';
 import { cacheBytes, memoryAllowed } from '../config/cache-bytes.js';
 import { type Config, standsAlone } from '../config/config.js';
 import { ConfigError } from '../config/config-lines.js';
+import { evictionPolicy } from '../net/admission/eviction.js';
 
 const SECRET_BYTES = 32;
 const MEMORY_SHARE_FOR_OPEN = 0.5;

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { NodeTimers } from '../../cluster/ports/node-timers.js';
 import type { Store } from '../../cluster/ports/store.js';
-import { openFolderStore } from '../../cluster/storage/node-folder-store.js';
+import { openFolderStore } from '../../cluster/storage/disk/node-folder-store.js';
 import type { Config } from '../config/config.js';
 import { withoutEffect } from '../config/redis-options.js';
 import { type FileShares, fileShares } from './file-shares.js';

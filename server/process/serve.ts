@@ -1,13 +1,13 @@
 /** A node as a process: from its command line to its exit code. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { StoreError } from '../../cluster/ports/store.js';
-import { complain } from '../complain.js';
 import { filesOnDisk } from '../config/config-files.js';
 import { ConfigError } from '../config/config-lines.js';
 import { loadConfig } from '../config/load-config.js';
-import { ListenError } from '../net/listen-error.js';
-import { TlsFault } from '../tls/tls-files.js';
+import { ListenError } from '../net/connection/listen-error.js';
+import { TlsFault } from '../net/tls/tls-files.js';
 import { scheduleInBatches } from './batch-scheduling.js';
+import { complain } from './complain.js';
 import { openStore } from './open-store.js';
 import type { RunningServer } from './run-server.js';
 

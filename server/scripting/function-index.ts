@@ -1,5 +1,5 @@
 /** The functions of the libraries that a node knows. */
-import type { TextState } from '../../cluster/shared-texts/text-state.js';
+import type { TextState } from '../../cluster/replicated-config/text-state.js';
 import { libraryHeading } from './headings.js';
 import { sha1 } from './host-functions.js';
 import type { ScriptEngine } from './script-engine.js';

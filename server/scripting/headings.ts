@@ -1,5 +1,5 @@
 /** The first line of scripts and libraries: `#!lua flags=no-writes`, `#!lua name=mylib`. */
-import { splitInline } from '../resp/inline-command.js';
+import { splitInline } from '../protocol/resp/inline-command.js';
 import type { Script } from './script-host.js';
 
 const HASH = 35;

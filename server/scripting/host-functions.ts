@@ -1,8 +1,8 @@
 /** What the interpreter finds of its host: the functions behind `redis.call` and its like. */
 import { createHash } from 'node:crypto';
-import { bytesOfText } from '../../cluster/short-bytes.js';
-import { REDIS_VERSION } from '../commands/version.js';
-import { doubleText } from '../resp/number-text.js';
+import { bytesOfText } from '../../cluster/bytes/short-bytes.js';
+import { REDIS_VERSION } from '../protocol/redis-version.js';
+import { doubleText } from '../protocol/resp/number-text.js';
 import functions from './functions.lua.js';
 import { LUA_LIBRARIES } from './lua-libraries.js';
 import { LUA_REGISTRY, type LuaMachine, STATUS, type State, TYPE } from './lua-machine.js';

@@ -5,9 +5,9 @@
  * Errors travel as in C: `lua_error` throws, and the nearest `pcall` in Lua catches. A function given to Lua may therefore
  * be left by an exception, which it must let through.
  */
-import { copyBytes, copyOf, sharedCopyOf, writeText } from '../../cluster/short-bytes.js';
-import { readU16 } from '../../cluster/version/words.js';
-import type { ReplyBuffer } from '../resp/reply-buffer.js';
+import { copyBytes, copyOf, sharedCopyOf, writeText } from '../../cluster/bytes/short-bytes.js';
+import { readU16 } from '../../cluster/bytes/words.js';
+import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 
 /** A Lua state: a pointer. */
 export type State = number;

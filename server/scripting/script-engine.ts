@@ -3,7 +3,7 @@
  * answered at once, and can reach nothing else. A script changes nothing that the next one finds. Only the local variables of
  * a library keep what its functions leave in them, as in Redis.
  */
-import type { ReplyBuffer } from '../resp/reply-buffer.js';
+import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 import luaBinary from './liblua.wasm.js';
 import { LuaMachine } from './lua-machine.js';
 import type { LibraryFunction, Run, Script, ScriptHost } from './script-host.js';

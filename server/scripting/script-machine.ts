@@ -1,4 +1,4 @@
-import type { ReplyBuffer } from '../resp/reply-buffer.js';
+import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 import { HostFunctions, type RegisteredFunction } from './host-functions.js';
 import longFormat from './lua/format.lua.js';
 import { LUA_GLOBALS, LUA_REGISTRY, type LuaMachine, STATUS, type State, TYPE } from './lua-machine.js';

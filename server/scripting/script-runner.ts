@@ -10,7 +10,7 @@
  * ```
  */
 import type { Keys } from '../../cluster/executor/keys.js';
-import type { ReplyBuffer } from '../resp/reply-buffer.js';
+import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 import { LongScripts } from './long-script.js';
 import { FIRST_SLICE_US, Pace } from './pace.js';
 import type { PausedScript, ScriptEngine } from './script-engine.js';

@@ -1,7 +1,7 @@
 /** Runs one long script in a thread of its own. Its commands run in the main thread, which this one waits for. */
 import { type MessagePort, receiveMessageOnPort, workerData } from 'node:worker_threads';
-import { ReplyBuffer } from '../resp/reply-buffer.js';
-import { BufferPool } from '../resp/reply-memory.js';
+import { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
+import { BufferPool } from '../protocol/resp/reply-memory.js';
 import type { LongScript, WorkerAnswer, WorkerQuestion } from './long-script.js';
 import { ScriptEngine } from './script-engine.js';
 import type { ScriptHost, Stop } from './script-host.js';

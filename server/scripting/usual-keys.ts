@@ -3,7 +3,7 @@
  * taken from the beginning. Such names follow from others: `queue:wait` and the argument `7` give `queue:7:lock`. Where a number is none of
  * the arguments, such as that of a new job, it follows on the last one.
  */
-import { binaryText } from '../../cluster/short-bytes.js';
+import { binaryText } from '../../cluster/bytes/short-bytes.js';
 
 /** How a name is made: the beginning of a key, what joins it to a middle, the middle, and the rest. */
 interface Form {

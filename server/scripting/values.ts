@@ -1,5 +1,5 @@
 /** Between the replies of commands, in RESP, and the values of Lua, as Redis converts them. */
-import type { ReplyBuffer } from '../resp/reply-buffer.js';
+import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 import { type LuaMachine, TYPE } from './lua-machine.js';
 
 const CR = 13;

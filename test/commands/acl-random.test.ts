@@ -1,10 +1,10 @@
 import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
-import { LATER_NAMES, REDIS_NAMES, redisCommand } from '../../server/catalogue/redis-commands.js';
+import { LATER_NAMES, REDIS_NAMES, redisCommand } from '../../server/protocol/catalog/redis-commands.js';
 import { byMode } from '../run-mode.js';
-import { catalogue } from '../unit/acl/fixtures.js';
-import { ruleLists } from '../unit/acl/rule-lists.js';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { catalogue } from '../unit/server/acl/fixtures.js';
+import { ruleLists } from '../unit/server/acl/rule-lists.js';
+import { LiveServer } from '../unit/server/commands/live-server.js';
 import { Comparison } from './comparison.js';
 import { RawConnection } from './raw-connection.js';
 import { RedisProcess } from './redis-process.js';

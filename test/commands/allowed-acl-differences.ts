@@ -1,8 +1,8 @@
 /** Allowed differences from Redis 7.0 in the replies to `ACL`, and in replies about passwords. */
 
-import { CommandTable } from '../../server/catalogue/command-table.js';
-import { REDIS_NAMES } from '../../server/catalogue/redis-commands.js';
 import { commandRows } from '../../server/commands/table.js';
+import { CommandTable } from '../../server/protocol/catalog/command-table.js';
+import { REDIS_NAMES } from '../../server/protocol/catalog/redis-commands.js';
 import type { AllowedDifference } from './allowed-differences.js';
 import { treeOf } from './reply-tree.js';
 

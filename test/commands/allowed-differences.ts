@@ -1,5 +1,5 @@
-import { restoredLibraries } from '../../server/rdb/library-payload.js';
-import { dumped, restored } from '../../server/rdb/value-payload.js';
+import { restoredLibraries } from '../../server/datatypes/rdb/library-payload.js';
+import { dumped, restored } from '../../server/datatypes/rdb/value-payload.js';
 import { aclDifferences } from './allowed-acl-differences.js';
 import { streamDifferences } from './allowed-stream-differences.js';
 import { watchingDifferences } from './allowed-watching-differences.js';

@@ -3,10 +3,10 @@ import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { NodeTimers } from '../../cluster/ports/node-timers.js';
-import { type MemoryDisk, MemoryStore } from '../../cluster/storage/memory-store.js';
+import { type MemoryDisk, MemoryStore } from '../../cluster/storage/disk/memory-store.js';
 import { byMode, SEED } from '../run-mode.js';
 import { readsOf } from '../simulation/element-reads.js';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RedisProcess } from './redis-process.js';
 
 const COUNT = 1_000;

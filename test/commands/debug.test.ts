@@ -1,6 +1,6 @@
 /** `DEBUG` as client libraries' test suites use it, where both servers allow it. */
 import test from 'ava';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RawConnection } from './raw-connection.js';
 import { RedisProcess } from './redis-process.js';
 import { requestOf, wordsOf } from './request.js';

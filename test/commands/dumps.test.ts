@@ -1,9 +1,9 @@
 /** Values of all types go from Redis here and back: Redis itself compares what comes back with what it had. */
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { sealed } from '../../server/rdb/payload.js';
-import { encodeLength, encodeString } from '../../server/rdb/rdb-writer.js';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { sealed } from '../../server/datatypes/rdb/payload.js';
+import { encodeLength, encodeString } from '../../server/datatypes/rdb/rdb-writer.js';
+import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RedisProcess } from './redis-process.js';
 
 const process = await RedisProcess.start(['--enable-debug-command', 'yes']);

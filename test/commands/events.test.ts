@@ -1,9 +1,9 @@
 /** `notify-keyspace-events`: which events commands cause, compared with Redis. */
 import test from 'ava';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { eventClasses } from '../../server/config/event-classes.js';
 import { IS_LONG_RUN } from '../run-mode.js';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { LiveServer } from '../unit/server/commands/live-server.js';
 import { eventDifferences } from './allowed-event-differences.js';
 import type { Case } from './case.js';
 import { FAMILIES } from './compare-table.js';

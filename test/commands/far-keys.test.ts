@@ -2,11 +2,11 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { ASKED_BYTES } from '../../cluster/compat/limits.js';
-import { drawCommand, TWIN_TYPES, type Words } from '../../scripts/chaos/twin-commands.js';
+import { drawCommand, TWIN_TYPES, type Words } from '../../scripts/verify/chaos/twin-commands.js';
 import { byMode } from '../run-mode.js';
 import { readsOf } from '../simulation/element-reads.js';
 import { Prng } from '../simulation/prng.js';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RedisProcess } from './redis-process.js';
 
 const COUNT = 1_000;

@@ -1,6 +1,6 @@
 /** What `FUNCTION DUMP` answers here is restored by Redis, and the other way round. */
 import test from 'ava';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RawConnection } from './raw-connection.js';
 import { RedisProcess } from './redis-process.js';
 import { treeOf } from './reply-tree.js';

@@ -1,7 +1,7 @@
 /** Compares replies with those of Redis while collections grow from one row to many after two elements. */
 import test from 'ava';
 import { byMode } from '../run-mode.js';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { LiveServer } from '../unit/server/commands/live-server.js';
 import { compareOneByOne, comparePipelines } from './compare-random.js';
 import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';

@@ -1,8 +1,8 @@
 /** Commands on whole collections that are too long for one step do what they do in Redis. */
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { ITEMS_A_STEP } from '../../server/collections/work.js';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { ITEMS_A_STEP } from '../../server/datatypes/work.js';
+import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RedisProcess } from './redis-process.js';
 
 const COUNT = ITEMS_A_STEP + 500;

@@ -2,9 +2,9 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { Redis } from 'ioredis';
-import { UNPACKED_MAX } from '../../cluster/packed/packed-elements.js';
-import { freePorts } from '../../scripts/processes/ports.js';
-import { RedisServer } from '../../scripts/processes/redis-server.js';
+import { UNPACKED_MAX } from '../../cluster/collections/packed/packed-elements.js';
+import { freePorts } from '../../scripts/harness/processes/ports.js';
+import { RedisServer } from '../../scripts/harness/processes/redis-server.js';
 import { READY_MS, TestCluster } from '../integration/processes.js';
 import { byMode, SEED } from '../run-mode.js';
 

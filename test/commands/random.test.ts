@@ -1,6 +1,6 @@
 import test from 'ava';
 import { byMode } from '../run-mode.js';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { LiveServer } from '../unit/server/commands/live-server.js';
 import { compareOneByOne, comparePipelines } from './compare-random.js';
 import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';

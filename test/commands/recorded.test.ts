@@ -1,6 +1,6 @@
 /** Replies to commands that Debian's `redis-server` does not have: as later servers were recorded to answer them. */
 import test from 'ava';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { LiveServer } from '../unit/server/commands/live-server.js';
 import { recordedDifferences } from './allowed-recorded-differences.js';
 import type { Case } from './case.js';
 import { Comparison, type Model } from './comparison.js';

@@ -1,13 +1,13 @@
 /** A redis.conf is good as it is. */
 import { readFileSync } from 'node:fs';
 import test from 'ava';
-import { ask } from '../../scripts/processes/ask.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
 import { completeConfig, optionRow } from '../../server/config/config.js';
 import { loadConfig } from '../../server/config/load-config.js';
 import { usualName } from '../../server/config/option-aliases.js';
 import { isAsHere, redisOption, withoutEffect } from '../../server/config/redis-options.js';
 import { Settings } from '../../server/config/settings.js';
-import { givenFiles } from '../unit/config/given-files.js';
+import { givenFiles } from '../unit/server/config/given-files.js';
 import { RedisProcess } from './redis-process.js';
 
 /** That of Debian's package. */

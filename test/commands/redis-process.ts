@@ -3,9 +3,9 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ask } from '../../scripts/processes/ask.js';
-import { freePorts } from '../../scripts/processes/ports.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import { freePorts } from '../../scripts/harness/processes/ports.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 
 const READY_MS = 120_000;
 

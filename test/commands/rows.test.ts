@@ -1,7 +1,7 @@
 /** The same comparison where each collection has a row for each element, as only long ones have otherwise. */
 import test from 'ava';
 import { byMode } from '../run-mode.js';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { LiveServer } from '../unit/server/commands/live-server.js';
 import { compareOneByOne, comparePipelines } from './compare-random.js';
 import { compareTable } from './compare-table.js';
 import { Comparison } from './comparison.js';

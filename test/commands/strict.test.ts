@@ -1,7 +1,7 @@
 /** The same comparison where all keys are strict: each command then takes another way. */
 import test from 'ava';
 import { byMode } from '../run-mode.js';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { LiveServer } from '../unit/server/commands/live-server.js';
 import { type AllowedDifference, allowedDifferences } from './allowed-differences.js';
 import { compareOneByOne, comparePipelines } from './compare-random.js';
 import { compareTable } from './compare-table.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { LiveServer } from '../unit/server/commands/live-server.js';
 import { compareTable } from './compare-table.js';
 import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';

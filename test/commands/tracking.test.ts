@@ -1,6 +1,6 @@
 /** What a client hears of keys that it has read, compared with Redis. */
 import test, { type ExecutionContext } from 'ava';
-import { LiveServer } from '../unit/commands/live-server.js';
+import { LiveServer } from '../unit/server/commands/live-server.js';
 import type { Case } from './case.js';
 import { Comparison } from './comparison.js';
 import { RawConnection } from './raw-connection.js';

@@ -1,8 +1,8 @@
 /** Attacks real nodes with hostile clients, beside clients that behave, and judges the nodes. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { NodeProcess } from '../../scripts/processes/node-process.js';
-import { pause, waitUntil } from '../../scripts/processes/wait.js';
+import type { NodeProcess } from '../../scripts/harness/processes/node-process.js';
+import { pause, waitUntil } from '../../scripts/harness/processes/wait.js';
 import { TestCluster, WATCHFUL } from '../integration/processes.js';
 import { Prng } from '../simulation/prng.js';
 import { Attackers, type AttackPlan } from './attackers.js';

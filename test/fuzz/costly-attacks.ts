@@ -1,6 +1,6 @@
 /** Clients that would have a node spend memory or time: large requests, large replies, and commands that cost much. */
-import { pause } from '../../scripts/processes/wait.js';
-import { ARGUMENTS_MAX } from '../../server/resp/limits.js';
+import { pause } from '../../scripts/harness/processes/wait.js';
+import { ARGUMENTS_MAX } from '../../server/protocol/resp/limits.js';
 import { requestOf } from '../commands/request.js';
 import type { Prng } from '../simulation/prng.js';
 import { type Attack, overConnection } from './attack.js';

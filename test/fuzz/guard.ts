@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net';
 import RedisParser from 'redis-parser';
-import { pause } from '../../scripts/processes/wait.js';
+import { pause } from '../../scripts/harness/processes/wait.js';
 import { requestOf } from '../commands/request.js';
 import type { Prng } from '../simulation/prng.js';
 

@@ -1,23 +1,23 @@
 /** Bodies of the peer protocol's requests drawn by a seed: sound ones, so that what is damaged afterwards goes deep. */
 
 import { encodeGossip } from '../../cluster/membership/gossip-message.js';
-import { encodeTold, MessageBatch } from '../../cluster/messages/message.js';
-import { TOPIC_KINDS } from '../../cluster/messages/topics.js';
+import { encodeQuestion } from '../../cluster/replicated-config/text-message.js';
 import { Address } from '../../cluster/ring/address.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import type { Partition } from '../../cluster/ring/slots.js';
 import { encodeRequest, type ForwardedRequest } from '../../cluster/routing/forwarded.js';
-import { encodeScanQuestion } from '../../cluster/scan/page.js';
-import { encodeQuestion } from '../../cluster/shared-texts/text-message.js';
+import { encodeMessage } from '../../cluster/services/blocking/message.js';
+import { encodeTold, MessageBatch } from '../../cluster/services/pubsub/message.js';
+import { TOPIC_KINDS } from '../../cluster/services/pubsub/topics.js';
+import { encodeScanQuestion } from '../../cluster/services/scan/page.js';
 import { bitfieldChange } from '../../cluster/updates/bitfield.js';
 import type { Operate } from '../../cluster/updates/operation.js';
 import { appendChange, GETDEL_CHANGE, setBitChange, setRangeChange } from '../../cluster/updates/string-operations.js';
-import type { ActorId } from '../../cluster/version/actor.js';
-import { encodeObject } from '../../cluster/version/codec.js';
-import { encodeCounter } from '../../cluster/version/counter.js';
-import { COUNTER } from '../../cluster/version/kinds.js';
-import type { Sibling } from '../../cluster/version/object.js';
-import { encodeMessage } from '../../cluster/waiting/message.js';
+import type { ActorId } from '../../cluster/versioning/actor.js';
+import { encodeObject } from '../../cluster/versioning/codec.js';
+import { encodeCounter } from '../../cluster/versioning/counter.js';
+import { COUNTER } from '../../cluster/versioning/kinds.js';
+import type { Sibling } from '../../cluster/versioning/object.js';
 import { encodeStamp } from '../../cluster/wire/forward-stamp.js';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';
 import type { Prng } from '../simulation/prng.js';

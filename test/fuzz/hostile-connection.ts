@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { pause } from '../../scripts/processes/wait.js';
+import { pause } from '../../scripts/harness/processes/wait.js';
 import { ReplyScanner } from './reply-scanner.js';
 
 const HOST = '127.0.0.1';

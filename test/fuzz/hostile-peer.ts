@@ -1,9 +1,9 @@
 import type { NodeId } from '../../cluster/ring/ring.js';
-import type { ActorId } from '../../cluster/version/actor.js';
+import type { ActorId } from '../../cluster/versioning/actor.js';
 import { DiallingHandshake, NONCE_BYTES, type Party } from '../../cluster/wire/handshake.js';
 import { CHALLENGE, HELLO, PROOF, READY } from '../../cluster/wire/messages.js';
 import { VERSION_MAX, VERSION_MIN } from '../../cluster/wire/versions.js';
-import { pause } from '../../scripts/processes/wait.js';
+import { pause } from '../../scripts/harness/processes/wait.js';
 import type { Prng } from '../simulation/prng.js';
 import { HostileConnection } from './hostile-connection.js';
 

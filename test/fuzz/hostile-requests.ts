@@ -1,6 +1,7 @@
 /** Requests drawn by a seed: sound ones with odd arguments, and sound ones with damaged bytes. */
-import type { DescribedCommand } from '../../server/catalogue/described-command.js';
+
 import { commandRows } from '../../server/commands/table.js';
+import type { DescribedCommand } from '../../server/protocol/catalog/described-command.js';
 import { requestOf } from '../commands/request.js';
 import type { Prng } from '../simulation/prng.js';
 import { hostileKey, hostileWord } from './hostile-words.js';

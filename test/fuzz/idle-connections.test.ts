@@ -1,8 +1,8 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { openFilesMax, openIdle } from '../../scripts/growth/idle.js';
-import { ask } from '../../scripts/processes/ask.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { openFilesMax, openIdle } from '../../scripts/bench/growth/idle.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { TestCluster } from '../integration/processes.js';
 import { Prng } from '../simulation/prng.js';
 import { Guard } from './guard.js';

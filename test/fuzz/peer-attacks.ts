@@ -17,7 +17,7 @@ import {
   QUERY,
   READY,
 } from '../../cluster/wire/messages.js';
-import { pause } from '../../scripts/processes/wait.js';
+import { pause } from '../../scripts/harness/processes/wait.js';
 import type { Prng } from '../simulation/prng.js';
 import { type Attack, cut, leave } from './attack.js';
 import { anyObject, forwardBody, getBody, groupBody, putBody, queryBody } from './hostile-bodies.js';

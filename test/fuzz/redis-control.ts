@@ -1,9 +1,9 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '../../scripts/processes/ports.js';
-import { RedisServer } from '../../scripts/processes/redis-server.js';
-import { removeFolder } from '../../scripts/processes/remove-folder.js';
+import { freePorts } from '../../scripts/harness/processes/ports.js';
+import { RedisServer } from '../../scripts/harness/processes/redis-server.js';
+import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
 import { Attackers, type AttackPlan } from './attackers.js';
 import { type Beside, seenBeside, startTargets } from './campaign.js';
 import { respAttacks } from './resp-attacks.js';

@@ -1,6 +1,6 @@
 /** What clients do to the port for clients, from stray bytes to whole protocols that are not ours. */
 
-import { pause } from '../../scripts/processes/wait.js';
+import { pause } from '../../scripts/harness/processes/wait.js';
 import { commandRows } from '../../server/commands/table.js';
 import { requestOf } from '../commands/request.js';
 import type { Prng } from '../simulation/prng.js';

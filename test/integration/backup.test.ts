@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { NODE_PROGRAM, nodeFlags } from '../../scripts/processes/node-start.js';
-import { removeFolder } from '../../scripts/processes/remove-folder.js';
+import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
+import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
 import { byMode } from '../run-mode.js';
 import { READY_MS, runProgram, TestCluster, temporaryFolder } from './processes.js';
 

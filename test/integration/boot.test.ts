@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { ask } from '../../scripts/processes/ask.js';
-import { NODE_PROGRAM, nodeFlags } from '../../scripts/processes/node-start.js';
-import { portFault } from '../../scripts/processes/ports.js';
-import { removeFolder } from '../../scripts/processes/remove-folder.js';
-import { waitUntil, within } from '../../scripts/processes/wait.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
+import { portFault } from '../../scripts/harness/processes/ports.js';
+import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
 import { basePort, launchLine, launchLocalCluster } from './launched.js';
 import { portPairs, READY_MS, runProgram, STOP_MS, TestCluster, temporaryFolder } from './processes.js';
 

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { ask } from '../../scripts/processes/ask.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
 import { READY_MS, TestCluster } from './processes.js';
 
 const ALICE = ['--user', 'alice', 'on', '>wonderland', '+@all', '~*'];

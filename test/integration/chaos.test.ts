@@ -1,14 +1,14 @@
 /** Short runs of `npm run chaos`. */
 import { rmSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
-import { ELASTIC } from '../../scripts/chaos/elastic.js';
-import type { Mode } from '../../scripts/chaos/mode.js';
-import { PAUSES } from '../../scripts/chaos/pauses.js';
-import { reportOf } from '../../scripts/chaos/report.js';
-import { ROLLING } from '../../scripts/chaos/rolling.js';
-import { runChaos } from '../../scripts/chaos/run-chaos.js';
-import { faultsMode } from '../../scripts/chaos/schedule.js';
-import { STRICT } from '../../scripts/chaos/strict.js';
+import { ELASTIC } from '../../scripts/verify/chaos/elastic.js';
+import type { Mode } from '../../scripts/verify/chaos/mode.js';
+import { PAUSES } from '../../scripts/verify/chaos/pauses.js';
+import { reportOf } from '../../scripts/verify/chaos/report.js';
+import { ROLLING } from '../../scripts/verify/chaos/rolling.js';
+import { runChaos } from '../../scripts/verify/chaos/run-chaos.js';
+import { faultsMode } from '../../scripts/verify/chaos/schedule.js';
+import { STRICT } from '../../scripts/verify/chaos/strict.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { portPairs, temporaryFolder } from './processes.js';

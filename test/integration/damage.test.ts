@@ -6,11 +6,11 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/processes/ask.js';
-import type { NodeProcess } from '../../scripts/processes/node-process.js';
-import { NODE_PROGRAM, nodeFlags } from '../../scripts/processes/node-start.js';
-import { removeFolder } from '../../scripts/processes/remove-folder.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import type { NodeProcess } from '../../scripts/harness/processes/node-process.js';
+import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
+import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { sampledVariants } from '../run-mode.js';
 import { PATIENT, portPairs, READY_MS, runProgram, STOP_MS, TestCluster, temporaryFolder } from './processes.js';
 
@@ -75,7 +75,7 @@ function flipValues(folder: string, name: RegExp, values: readonly string[]): nu
   return flipped;
 }
 
-// Of RocksDB's log: `unit/journal/damaged-log.test.ts`.
+// Of RocksDB's log: `test/unit/cluster/storage/journal/damaged-log.test.ts`.
 for (const { where, below, name, valueBytes } of sampledVariants(
   [
     { where: 'tables', below: '.', name: /\.sst$/, valueBytes: SHORT_BYTES },

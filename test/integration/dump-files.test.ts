@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { NODE_PROGRAM, nodeFlags } from '../../scripts/processes/node-start.js';
+import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
 import { RedisProcess } from '../commands/redis-process.js';
 import { byMode } from '../run-mode.js';
-import { cartwheel } from '../unit/dump-files/file-bench.js';
+import { cartwheel } from '../unit/server/migration/import-export/file-bench.js';
 import { runProgram, TestCluster } from './processes.js';
 
 const PROGRAM = [...nodeFlags(), NODE_PROGRAM];

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/processes/ask.js';
-import type { NodeProcess } from '../../scripts/processes/node-process.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import type { NodeProcess } from '../../scripts/harness/processes/node-process.js';
 import { byMode } from '../run-mode.js';
 import { STOP_MS, TestCluster } from './processes.js';
 

@@ -2,8 +2,8 @@
 import type { ExecutionContext } from 'ava';
 import type { Cluster } from 'ioredis';
 import { Redis } from 'ioredis';
-import { untilHealed } from '../../scripts/chaos/healing.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
+import { untilHealed } from '../../scripts/verify/chaos/healing.js';
 import { byMode } from '../run-mode.js';
 import type { TestCluster } from './processes.js';
 

@@ -1,9 +1,9 @@
 /** Nodes join, leave and are replaced while stock clients work. */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
-import { Primaries } from '../../scripts/chaos/replica-digests.js';
-import { ask, connectedPeers, infoField } from '../../scripts/processes/ask.js';
-import { pause, waitUntil } from '../../scripts/processes/wait.js';
+import { ask, connectedPeers, infoField } from '../../scripts/harness/processes/ask.js';
+import { pause, waitUntil } from '../../scripts/harness/processes/wait.js';
+import { Primaries } from '../../scripts/verify/chaos/replica-digests.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { ElasticLoad, healed } from './elastic-load.js';

@@ -1,7 +1,7 @@
 /** One of three nodes with default options fails at a time, under clients that never resend. `TEST_FAULTS` sets the number of faults. */
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { pause, within } from '../../scripts/processes/wait.js';
+import { pause, within } from '../../scripts/harness/processes/wait.js';
 import { SEED } from '../run-mode.js';
 import { Prng } from '../simulation/prng.js';
 import { Ledger } from './exactly-once-ledger.js';

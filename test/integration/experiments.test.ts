@@ -8,7 +8,7 @@ import { EXPERIMENTS } from '../../scripts/experiments/plan.js';
 import { byMode } from '../run-mode.js';
 import { PATIENT_ENVIRONMENT } from './processes.js';
 
-const PROGRAM = fileURLToPath(new URL('../../scripts/experiments.js', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('../../scripts/experiments/main.js', import.meta.url));
 
 /** One after the other: each has up to five nodes. They share their harness, so `npm test` runs only the cheapest. */
 for (const name of byMode<readonly string[]>(['table2'], EXPERIMENTS)) {

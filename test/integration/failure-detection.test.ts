@@ -1,7 +1,7 @@
 /** What operators see of nodes that die, stand still and come back. Deadlines are generous: how soon is told by unit tests. */
 import test from 'ava';
-import { ask } from '../../scripts/processes/ask.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { type LogLine, logLines } from './log-lines.js';
 import { TestCluster, WATCHFUL } from './processes.js';
 import { redisCli } from './redis-cli.js';

@@ -1,8 +1,8 @@
 /** FLUSHALL on real nodes: at once, whatever the number of keys, and nothing of the old comes back with a node that missed it. */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
-import { ask } from '../../scripts/processes/ask.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { READY_MS, runProgram, TestCluster, WATCHFUL } from './processes.js';

@@ -1,6 +1,6 @@
 /** Moving from a Redis Cluster that changes meanwhile: slots move, masters come and go, and replicas are promoted. */
 import test, { type ExecutionContext } from 'ava';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { connectEmptied, FollowRun, untilInfo } from './migration/follow-fixtures.js';
 import { READY_MS, TestCluster } from './processes.js';
 import { SourceCluster, TAGS } from './source-cluster.js';

@@ -1,7 +1,7 @@
 /** Moving from a running Redis: `REPLICAOF` and `cartwheel follow`, while clients write to the source and things break. */
 import test, { type ExecutionContext } from 'ava';
 import type { Redis } from 'ioredis';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { connect, connectEmptied, FollowRun, startSource } from './migration/follow-fixtures.js';

@@ -3,11 +3,11 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/processes/ask.js';
-import { localNodes } from '../../scripts/processes/local-nodes.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import { localNodes } from '../../scripts/harness/processes/local-nodes.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { byMode } from '../run-mode.js';
-import { smallDisk } from '../unit/storage/small-disk.js';
+import { smallDisk } from '../unit/cluster/storage/disk/small-disk.js';
 import { PATIENT, portPairs, READY_MS } from './processes.js';
 
 const DISK_MIB = 256;

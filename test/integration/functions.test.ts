@@ -1,7 +1,7 @@
 /** Libraries of functions on real nodes: known on all of them, also on one that was down or has joined, and after all were killed. */
 import test from 'ava';
-import { ask } from '../../scripts/processes/ask.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { READY_MS, TestCluster } from './processes.js';
 
 function library(name: string, result: string): string {

@@ -1,10 +1,10 @@
 /** How the cluster of `npm start` grows and shrinks, by the commands that it prints and the documentation tells. */
 import test, { type ExecutionContext } from 'ava';
-import { ask } from '../../scripts/processes/ask.js';
-import { removeFolder } from '../../scripts/processes/remove-folder.js';
-import { waitUntil, within } from '../../scripts/processes/wait.js';
-import { gatherStatus } from '../../server/status/gather.js';
-import type { ClusterStatus } from '../../server/status/status-fields.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
+import { gatherStatus } from '../../server/monitoring/status/gather.js';
+import type { ClusterStatus } from '../../server/monitoring/status/status-fields.js';
 import { byMode } from '../run-mode.js';
 import { basePort, type Launched, launchLine, launchLocalCluster } from './launched.js';
 import { READY_MS, temporaryFolder } from './processes.js';

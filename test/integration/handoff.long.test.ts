@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/processes/ask.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { READY_MS, TestCluster } from './processes.js';
 
 const HANDED_OFF_MS = 180_000;

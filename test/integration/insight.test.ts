@@ -1,9 +1,9 @@
 /** The reports about the whole cluster, while one of three nodes is killed and comes back, and a fourth joins and leaves. */
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/processes/ask.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
-import type { BigKeysReport, HistoryReport, Report } from '../../server/insight/report-fields.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
+import type { BigKeysReport, HistoryReport, Report } from '../../server/monitoring/cluster/report-fields.js';
 import { longTest } from '../long-test.js';
 import { TestCluster } from './processes.js';
 

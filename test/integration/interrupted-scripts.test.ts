@@ -4,25 +4,25 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 
 const DEADLINE_MS = 180_000;
 
 const CALLS: readonly (readonly [script: string, ...args: string[]])[] = [
-  ['background', '--quick'],
-  ['bench', '--quick', '--only', 'single'],
+  ['bench/background', '--quick'],
+  ['bench/throughput', '--quick', '--only', 'single'],
   ['experiments', 'quorums'],
-  ['load', '--compare', '--quick'],
-  ['profile', '--quick', '--nodes', '1'],
+  ['bench/load', '--compare', '--quick'],
+  ['bench/profile', '--quick', '--nodes', '1'],
 ];
 
 /** One after the other: each begins to start a cluster. */
 for (const [script, ...args] of CALLS) {
-  test.serial(`npm run ${script} leaves no process and no folder behind when it is interrupted`, async (t) => {
+  test.serial(`scripts/${script} leaves no process and no folder behind when it is interrupted`, async (t) => {
     t.timeout(4 * DEADLINE_MS);
     const folder = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
     t.teardown(() => rmSync(folder, { recursive: true, force: true }));
-    const program = fileURLToPath(new URL(`../../scripts/${script}.js`, import.meta.url));
+    const program = fileURLToPath(new URL(`../../scripts/${script}/main.js`, import.meta.url));
     const env = { ...process.env, TMPDIR: folder };
     const child = spawn(process.execPath, [program, ...args], { cwd: folder, env, stdio: 'ignore' });
     t.teardown(() => child.kill('SIGKILL'));

@@ -2,10 +2,10 @@
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { WAITING_LOG_PERIOD_MS } from '../../cluster/membership/limits.js';
-import { ask, infoField } from '../../scripts/processes/ask.js';
-import { joiningNode } from '../../scripts/processes/local-nodes.js';
-import { NodeProcess } from '../../scripts/processes/node-process.js';
-import { waitUntil, within } from '../../scripts/processes/wait.js';
+import { ask, infoField } from '../../scripts/harness/processes/ask.js';
+import { joiningNode } from '../../scripts/harness/processes/local-nodes.js';
+import { NodeProcess } from '../../scripts/harness/processes/node-process.js';
+import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
 import { type LogLine, logLines } from './log-lines.js';
 import { portPairs, READY_MS, TestCluster } from './processes.js';
 

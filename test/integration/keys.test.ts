@@ -1,8 +1,8 @@
 /** SCAN and its kin, and WAIT, on real nodes that die, join, leave and have missed writes. */
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { ask, infoField } from '../../scripts/processes/ask.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask, infoField } from '../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { TestCluster } from './processes.js';

@@ -1,8 +1,8 @@
 /** The N of a keyspace is changed on one node after the other. */
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask, infoField } from '../../scripts/processes/ask.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask, infoField } from '../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { TestCluster } from './processes.js';
 
 const KEYS = Array.from({ length: 600 }, (_, index) => `cart:${index}`);

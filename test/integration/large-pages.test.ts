@@ -1,5 +1,5 @@
 import test from 'ava';
-import { nodeStart } from '../../scripts/processes/node-start.js';
+import { nodeStart } from '../../scripts/harness/processes/node-start.js';
 import { runProgram } from './processes.js';
 
 const ENTRIES = 200_000;
@@ -15,7 +15,7 @@ const FILL = `
   gc();
   console.log((process.memoryUsage.rss() - before) / (table.memory.bytes + ${ENTRIES} * 64));
 `;
-const TABLE = new URL('../../cluster/memory/entry-table.js', import.meta.url).href;
+const TABLE = new URL('../../cluster/storage/cache/entry-table.js', import.meta.url).href;
 
 test("entries take no more memory where V8's code lies behind the heap of malloc", async (t) => {
   const { environment, flags } = nodeStart();

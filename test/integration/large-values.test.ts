@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { infoField } from '../../scripts/processes/ask.js';
+import { infoField } from '../../scripts/harness/processes/ask.js';
 import { byMode } from '../run-mode.js';
 import { TestCluster } from './processes.js';
 

@@ -2,11 +2,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { ExecutionContext } from 'ava';
-import { CONSOLE_PORT_OFFSET, PEER_PORT_OFFSET } from '../../scripts/processes/local-nodes.js';
-import { freePortsInRow } from '../../scripts/processes/ports.js';
+import { CONSOLE_PORT_OFFSET, PEER_PORT_OFFSET } from '../../scripts/harness/processes/local-nodes.js';
+import { freePortsInRow } from '../../scripts/harness/processes/ports.js';
 import { PATIENT_ENVIRONMENT } from './processes.js';
 
-const LOCAL_CLUSTER = fileURLToPath(new URL('../../scripts/local-cluster.js', import.meta.url));
+const LOCAL_CLUSTER = fileURLToPath(new URL('../../scripts/setup/local-cluster.js', import.meta.url));
 /** A cluster of three, and as many nodes that join it. */
 const PORTS = 6;
 

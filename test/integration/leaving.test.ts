@@ -1,8 +1,8 @@
 /** What must not go wrong when operators ask for two things at once, or for the wrong one. */
 import { readFileSync } from 'node:fs';
 import test from 'ava';
-import { ask, infoField } from '../../scripts/processes/ask.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask, infoField } from '../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { TestCluster } from './processes.js';
 
 const WORKED_MS = 180_000;

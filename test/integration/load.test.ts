@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { HistogramLogReader } from 'hdr-histogram-js';
-import { generate } from '../../scripts/load/generate.js';
-import { decode } from '../../scripts/load/latencies.js';
-import type { Traffic } from '../../scripts/load/traffic.js';
-import { removeFolder } from '../../scripts/processes/remove-folder.js';
+import { generate } from '../../scripts/bench/load/generate.js';
+import { decode } from '../../scripts/bench/load/latencies.js';
+import type { Traffic } from '../../scripts/bench/load/traffic.js';
+import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
 import { temporaryFolder } from './processes.js';
 import { cluster } from './shared-cluster.js';
 

@@ -1,8 +1,8 @@
 /** Nodes are started at other addresses, on the folders that they had. */
 import test, { type ExecutionContext } from 'ava';
-import { ask } from '../../scripts/processes/ask.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
-import { gatherStatus } from '../../server/status/gather.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
+import { gatherStatus } from '../../server/monitoring/status/gather.js';
 import { TestCluster } from './processes.js';
 
 const KEYS = 200;

@@ -3,13 +3,13 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import test from 'ava';
 
-const SCRIPT = fileURLToPath(new URL('../../scripts/passes.js', import.meta.url));
+const SCRIPT = fileURLToPath(new URL('../../scripts/bench/passes/main.js', import.meta.url));
 
 test('npm run passes finds the files of a SET, and those of hashes only for an HSET', async (t) => {
   t.timeout(180_000);
   const { stdout } = await promisify(execFile)(process.execPath, [SCRIPT, '--files']);
   const [set, hset, sums] = stdout.split('\n\n');
-  for (const files of [set, hset]) t.regex(files, /^cluster\/replica\/replica\.ts +\d+$/m);
+  for (const files of [set, hset]) t.regex(files, /^cluster\/storage\/replica\/replica\.ts +\d+$/m);
   t.notRegex(set, /^server\/commands\/hashes\//m);
   t.regex(hset, /^server\/commands\/hashes\//m);
   t.regex(sums, /^SET, this tree( +\d+){4}$/m);

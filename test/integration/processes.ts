@@ -5,13 +5,19 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PEER_TIMEOUT_MS_MAX, SILENT_MAX_MS } from '../../cluster/wire/limits.js';
-import { ask, infoField } from '../../scripts/processes/ask.js';
-import { joiningNode, localNode, localNodes, type NodePorts, startAll } from '../../scripts/processes/local-nodes.js';
-import { NodeProcess, type ProcessEnd } from '../../scripts/processes/node-process.js';
-import { NODE_PROGRAM } from '../../scripts/processes/node-start.js';
-import { freePorts } from '../../scripts/processes/ports.js';
-import { removeFolder } from '../../scripts/processes/remove-folder.js';
-import { waitUntil, within } from '../../scripts/processes/wait.js';
+import { ask, infoField } from '../../scripts/harness/processes/ask.js';
+import {
+  joiningNode,
+  localNode,
+  localNodes,
+  type NodePorts,
+  startAll,
+} from '../../scripts/harness/processes/local-nodes.js';
+import { NodeProcess, type ProcessEnd } from '../../scripts/harness/processes/node-process.js';
+import { NODE_PROGRAM } from '../../scripts/harness/processes/node-start.js';
+import { freePorts } from '../../scripts/harness/processes/ports.js';
+import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
 
 /** How long a node may take until it answers and sees its peers. */
 export const READY_MS = 120_000;

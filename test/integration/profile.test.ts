@@ -2,11 +2,16 @@ import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
-import { runLoad } from '../../scripts/bench/load-run.js';
-import { removeFolder } from '../../scripts/processes/remove-folder.js';
-import { readWishes } from '../../scripts/profile/plan.js';
-import { ProfiledCluster } from '../../scripts/profile/profiled-cluster.js';
-import { type AllocationNode, allocationCosts, type CpuProfile, cpuCosts } from '../../scripts/profile/self-costs.js';
+import { readWishes } from '../../scripts/bench/profile/plan.js';
+import { ProfiledCluster } from '../../scripts/bench/profile/profiled-cluster.js';
+import {
+  type AllocationNode,
+  allocationCosts,
+  type CpuProfile,
+  cpuCosts,
+} from '../../scripts/bench/profile/self-costs.js';
+import { runLoad } from '../../scripts/bench/throughput/load-run.js';
+import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
 import { byMode } from '../run-mode.js';
 import { PATIENT } from './processes.js';
 

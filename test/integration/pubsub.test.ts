@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { READY_MS } from './processes.js';
 import { cluster } from './shared-cluster.js';
 

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { connectedPeers } from '../../scripts/processes/ask.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { connectedPeers } from '../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { READY_MS, runProgram } from './processes.js';
 import { redisCli, redisCliText } from './redis-cli.js';
 import { cluster } from './shared-cluster.js';

@@ -1,4 +1,4 @@
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { READY_MS, runProgram } from './processes.js';
 
 /** Too few nodes answered, as may be where a busy machine keeps one silent for a second; nothing was read or written. */

@@ -4,11 +4,11 @@ import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ExecutionContext } from 'ava';
-import { infoField } from '../../scripts/processes/ask.js';
-import { localNodes, type NodePorts, startAll } from '../../scripts/processes/local-nodes.js';
-import type { NodeProcess } from '../../scripts/processes/node-process.js';
-import { removeFolder } from '../../scripts/processes/remove-folder.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { infoField } from '../../scripts/harness/processes/ask.js';
+import { localNodes, type NodePorts, startAll } from '../../scripts/harness/processes/local-nodes.js';
+import type { NodeProcess } from '../../scripts/harness/processes/node-process.js';
+import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { PATIENT, READY_MS, temporaryFolder } from './processes.js';
 
 const RELEASED = new URL('../../../test/integration/released/', import.meta.url);

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { readContextReply } from '../../scripts/chaos/clients.js';
+import { readContextReply } from '../../scripts/verify/chaos/clients.js';
 import { archivePath, startReleased, threeNodes } from './released-cluster.js';
 
 const FORMAT_8 = { archive: 'format-8.tgz', secret: 'release-fixture-secret', nodes: threeNodes(8600) };

@@ -1,8 +1,8 @@
 /** Folders that earlier versions wrote are opened whole. What is in them: `released/README.md`. */
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/processes/ask.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { logLines } from './log-lines.js';
 import { portPairs, READY_MS } from './processes.js';
 import { startReleased as start, threeNodes } from './released-cluster.js';

@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { buildRevision } from '../../scripts/bench/revision.js';
-import { untilHealed } from '../../scripts/chaos/healing.js';
-import { ask, infoFields } from '../../scripts/processes/ask.js';
-import type { NodeProcess } from '../../scripts/processes/node-process.js';
-import { removeFolder } from '../../scripts/processes/remove-folder.js';
+import { buildRevision } from '../../scripts/bench/throughput/revision.js';
+import { ask, infoFields } from '../../scripts/harness/processes/ask.js';
+import type { NodeProcess } from '../../scripts/harness/processes/node-process.js';
+import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { untilHealed } from '../../scripts/verify/chaos/healing.js';
 import { SEED } from '../run-mode.js';
 import { Prng } from '../simulation/prng.js';
 import { CATCH_UP_MS, STOP_MS, TestCluster, temporaryFolder, waitUntilCaughtUp } from './processes.js';

@@ -3,11 +3,11 @@ import { chmodSync, chownSync, mkdirSync, readFileSync, statSync, writeFileSync 
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
-import { ask } from '../../scripts/processes/ask.js';
-import { removeFolder } from '../../scripts/processes/remove-folder.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
 import { runProgram, TestCluster, temporaryFolder } from './processes.js';
 
-const FOLDER = fileURLToPath(new URL('../../../scripts/', import.meta.url));
+const FOLDER = fileURLToPath(new URL('../../../scripts/deploy/', import.meta.url));
 const unit = readFileSync(join(FOLDER, 'cartwheel.service'), 'utf8');
 
 /** The values of a setting of the unit. */

@@ -1,6 +1,6 @@
 /** One three-node cluster for all tests of a process that need no special options. Each test finds it empty, with all nodes up. */
 import test from 'ava';
-import { ask } from '../../scripts/processes/ask.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
 import { runOneAtATime } from '../one-at-a-time.js';
 import { TestCluster } from './processes.js';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { ask, connectedPeers, infoField } from '../../scripts/processes/ask.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask, connectedPeers, infoField } from '../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { longTest } from '../long-test.js';
 import { READY_MS, TestCluster, WATCHFUL } from './processes.js';
 

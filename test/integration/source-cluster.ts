@@ -1,8 +1,8 @@
 /** A Redis Cluster to move away from, and what its operator and its clients do meanwhile. */
 import { Redis } from 'ioredis';
 import { slotOf } from '../../cluster/ring/slots.js';
-import { freePorts } from '../../scripts/processes/ports.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { freePorts } from '../../scripts/harness/processes/ports.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { RedisProcess } from '../commands/redis-process.js';
 import { READY_MS } from './processes.js';
 

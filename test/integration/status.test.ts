@@ -1,11 +1,11 @@
 import { spawn } from 'node:child_process';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/processes/ask.js';
-import { NODE_PROGRAM, nodeFlags } from '../../scripts/processes/node-start.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
-import type { StatusReport } from '../../server/insight/status-report.js';
-import type { ClusterStatus } from '../../server/status/status-fields.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
+import type { StatusReport } from '../../server/monitoring/cluster/status-report.js';
+import type { ClusterStatus } from '../../server/monitoring/status/status-fields.js';
 import { longTest } from '../long-test.js';
 import { READY_MS, runProgram, TestCluster } from './processes.js';
 

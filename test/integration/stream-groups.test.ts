@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { cluster } from './shared-cluster.js';
 
 const SEEN_MS = 120_000;

@@ -1,7 +1,7 @@
 /** Changes of strings through any node of a cluster in which most nodes do not hold the key, and while one of them dies. */
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { READY_MS, TestCluster } from './processes.js';

@@ -1,6 +1,6 @@
 /** One connection over TLS as a test sees it: what becomes of its handshake and of a PING. */
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
-import { within } from '../../scripts/processes/wait.js';
+import { within } from '../../scripts/harness/processes/wait.js';
 
 const DEADLINE_MS = 60_000;
 const HOST = '127.0.0.1';

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask, connectedPeers, infoField } from '../../scripts/processes/ask.js';
-import { localNodes } from '../../scripts/processes/local-nodes.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask, connectedPeers, infoField } from '../../scripts/harness/processes/ask.js';
+import { localNodes } from '../../scripts/harness/processes/local-nodes.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { longTest } from '../long-test.js';
 import { TestAuthority } from './certificates.js';
 import { portPairs, TestCluster } from './processes.js';

@@ -2,10 +2,10 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { ask, infoField } from '../../scripts/processes/ask.js';
-import { NODE_PROGRAM } from '../../scripts/processes/node-start.js';
-import { freePorts } from '../../scripts/processes/ports.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask, infoField } from '../../scripts/harness/processes/ask.js';
+import { NODE_PROGRAM } from '../../scripts/harness/processes/node-start.js';
+import { freePorts } from '../../scripts/harness/processes/ports.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { replaceFiles, shown, TestAuthority, tlsArgs } from './certificates.js';
 import { logLines } from './log-lines.js';
 import { runProgram, TestCluster, temporaryFolder } from './processes.js';

@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import anyTest, { type TestFn } from 'ava';
 import { Cluster, Redis } from 'ioredis';
-import { ask, infoField } from '../../scripts/processes/ask.js';
-import { NODE_PROGRAM } from '../../scripts/processes/node-start.js';
-import { freePorts } from '../../scripts/processes/ports.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask, infoField } from '../../scripts/harness/processes/ask.js';
+import { NODE_PROGRAM } from '../../scripts/harness/processes/node-start.js';
+import { freePorts } from '../../scripts/harness/processes/ports.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { type CertificateFiles, shown, TestAuthority, tlsArgs } from './certificates.js';
 import { runProgram, TestCluster } from './processes.js';
 import { outcome } from './tls-client.js';

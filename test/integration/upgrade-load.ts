@@ -1,8 +1,8 @@
 /** Runs workloads through all nodes of a cluster while its nodes restart. No request is ever resent. */
 import type { Redis } from 'ioredis';
-import { Clients } from '../../scripts/chaos/clients.js';
-import { errorKind, saysNothingWritten } from '../../scripts/chaos/errors.js';
-import { pause, waitUntil } from '../../scripts/processes/wait.js';
+import { pause, waitUntil } from '../../scripts/harness/processes/wait.js';
+import { Clients } from '../../scripts/verify/chaos/clients.js';
+import { errorKind, saysNothingWritten } from '../../scripts/verify/chaos/errors.js';
 import type { Prng } from '../simulation/prng.js';
 import type { Operation, Outcome, Workload } from './upgrade-workloads.js';
 

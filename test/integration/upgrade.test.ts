@@ -3,7 +3,7 @@ import { inspect, isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { byMode } from '../run-mode.js';
 import { ElasticLoad, healed } from './elastic-load.js';
 import { logLines } from './log-lines.js';

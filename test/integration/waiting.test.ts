@@ -1,7 +1,7 @@
 /** Queues whose workers wait at several nodes, while one of these dies. */
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { byMode } from '../run-mode.js';
 import { READY_MS, TestCluster, WATCHFUL } from './processes.js';
 

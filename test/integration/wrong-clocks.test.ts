@@ -1,7 +1,7 @@
 /** Machines whose clocks are set, ahead or behind, while clients write: each write is taken at once, and the last one is what is read. */
 import test, { type ExecutionContext } from 'ava';
-import { ask } from '../../scripts/processes/ask.js';
-import { waitUntil } from '../../scripts/processes/wait.js';
+import { ask } from '../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { READY_MS, TestCluster } from './processes.js';

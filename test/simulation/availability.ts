@@ -6,7 +6,7 @@
  */
 
 import type { Failure } from '../../cluster/failure.js';
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import { idleLookPeriodMs } from '../../cluster/wire/limits.js';
 import type { Cluster, ClusterOptions } from './cluster.js';
 import type { Connectivity } from './connectivity.js';

@@ -4,7 +4,7 @@
  */
 import test from 'ava';
 import type { ClusterNode } from '../../cluster/node.js';
-import { versionFingerprint } from '../../cluster/version/encoded.js';
+import { versionFingerprint } from '../../cluster/versioning/encoded.js';
 import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import type { Machine } from './machine.js';

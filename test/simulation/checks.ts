@@ -1,7 +1,7 @@
 /** The conditions that a run must meet. Each check is pure: it reads what was recorded, and calls `violation`. */
-import { decodeObject } from '../../cluster/version/codec.js';
-import { withoutExpired } from '../../cluster/version/expired.js';
-import { isLive, type VersionedObject } from '../../cluster/version/object.js';
+import { decodeObject } from '../../cluster/versioning/codec.js';
+import { withoutExpired } from '../../cluster/versioning/expired.js';
+import { isLive, type VersionedObject } from '../../cluster/versioning/object.js';
 import type { History, Request } from './history.js';
 import { type DotName, dotName, type Ledger } from './ledger.js';
 

@@ -3,9 +3,9 @@
 import type { Failure } from '../../cluster/failure.js';
 import type { Session } from '../../cluster/routing/session.js';
 import type { Change } from '../../cluster/updates/change.js';
-import { decodeObject, type ObjectBytes } from '../../cluster/version/codec.js';
-import { objectLength } from '../../cluster/version/encoded.js';
-import type { VersionVector } from '../../cluster/version/object.js';
+import { decodeObject, type ObjectBytes } from '../../cluster/versioning/codec.js';
+import { objectLength } from '../../cluster/versioning/encoded.js';
+import type { VersionVector } from '../../cluster/versioning/object.js';
 import type { Cluster } from './cluster.js';
 import type { Counting } from './counting.js';
 import type { History, Request } from './history.js';

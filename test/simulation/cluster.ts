@@ -1,16 +1,17 @@
 /** The machines of one run, on one network. Some are there when it begins; others come and go. */
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
+
 import type { Membership } from '../../cluster/membership/membership.js';
 import { nodeIdOf } from '../../cluster/membership/node-id.js';
 import { StaticMembership } from '../../cluster/membership/static-membership.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { NodeOptions } from '../../cluster/options.js';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import type { Partition } from '../../cluster/ring/slots.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
-import { commandSetOf } from '../../server/collections/key-function.js';
 import { keyFunctions } from '../../server/commands/table.js';
+import { commandSetOf } from '../../server/datatypes/key-function.js';
 import { Machine, type MachineSurroundings, PEER_PORT, type Tampering } from './machine.js';
 import { Network, type NetworkTemper } from './network.js';
 import type { Prng } from './prng.js';

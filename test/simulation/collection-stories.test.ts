@@ -1,10 +1,10 @@
 /** Staged: what becomes of collections, small and large, when nodes are away, die or bring back what is old. */
 import test from 'ava';
-import { CHANGED_MAX } from '../../cluster/census/changed-rows.js';
 import { OPENED_AT_ONCE } from '../../cluster/collections/limits.js';
-import { BUFFER } from '../../cluster/replica/replica.js';
-import { encodeObject } from '../../cluster/version/codec.js';
-import { newestDot } from '../../cluster/version/encoded.js';
+import { CHANGED_MAX } from '../../cluster/storage/counts/changed-rows.js';
+import { BUFFER } from '../../cluster/storage/replica/replica.js';
+import { encodeObject } from '../../cluster/versioning/codec.js';
+import { newestDot } from '../../cluster/versioning/encoded.js';
 import { BUSY_MS } from './busy.js';
 import { readsOf } from './element-reads.js';
 import { STRICT_ROW } from './small-cluster.js';

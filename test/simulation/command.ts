@@ -2,9 +2,9 @@ import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Change } from '../../cluster/updates/change.js';
 import { appendChange, setRangeChange } from '../../cluster/updates/string-operations.js';
-import { decodeObject } from '../../cluster/version/codec.js';
-import { foldSiblings } from '../../cluster/version/folded.js';
-import { encodeRequest } from '../../server/collections/key-function.js';
+import { decodeObject } from '../../cluster/versioning/codec.js';
+import { foldSiblings } from '../../cluster/versioning/folded.js';
+import { encodeRequest } from '../../server/datatypes/key-function.js';
 import { DB } from './row-name.js';
 
 const LENGTH_MAX = 2 ** 20;

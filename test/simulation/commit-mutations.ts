@@ -3,14 +3,14 @@
 import type { ExecutionContext } from 'ava';
 import { Agreement } from '../../cluster/collections/agreement.js';
 import { CommitChecks } from '../../cluster/executor/commit-checks.js';
-import { LOG } from '../../cluster/memory/waiters.js';
 import { BatchReplica } from '../../cluster/quorum/batches/batch-replica.js';
 import { BatchSender } from '../../cluster/quorum/batches/batch-sender.js';
 import { RECEIPT_MS } from '../../cluster/quorum/batches/limits.js';
 import { Receipts } from '../../cluster/quorum/batches/receipts.js';
 import { Leads } from '../../cluster/quorum/eligibility/leads.js';
-import { Replica } from '../../cluster/replica/replica.js';
 import { OpenRequests } from '../../cluster/routing/open-requests.js';
+import { LOG } from '../../cluster/storage/cache/waiters.js';
+import { Replica } from '../../cluster/storage/replica/replica.js';
 import { IGNORE_RESULT } from '../../cluster/wire/ignore-result.js';
 import { breaks } from './breaks.js';
 

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import type { Keys } from '../../cluster/executor/keys.js';
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
-import { objectAlone } from '../../cluster/version/encoded.js';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
+import { objectAlone } from '../../cluster/versioning/encoded.js';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';
 import { runCommand } from './command.js';
 import { isCaughtUp, leaksAt } from './leaks.js';

@@ -2,11 +2,11 @@
 import test from 'ava';
 import { workNow } from '../../cluster/collections/key-command.js';
 import { AHEAD_MS_MAX, ROWS_AT_ONCE } from '../../cluster/collections/limits.js';
-import { LOT_COLLECTION_MIN } from '../../cluster/replica/limits.js';
-import { STORED } from '../../cluster/replica/replica.js';
-import { WarmUp } from '../../cluster/replica/warm-up.js';
 import { isElement } from '../../cluster/ring/address.js';
-import { newestLiveSibling } from '../../cluster/version/encoded.js';
+import { LOT_COLLECTION_MIN } from '../../cluster/storage/replica/limits.js';
+import { STORED } from '../../cluster/storage/replica/replica.js';
+import { WarmUp } from '../../cluster/storage/replica/warm-up.js';
+import { newestLiveSibling } from '../../cluster/versioning/encoded.js';
 import { copyCollection } from '../../server/commands/keys/put-collection.js';
 import { longTest } from '../long-test.js';
 import { byMode, sampledVariants } from '../run-mode.js';

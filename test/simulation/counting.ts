@@ -2,8 +2,8 @@
  * Records what clients have added to numbers. At the end each number must be the sum of all acknowledged increments;
  * others may be included or not.
  */
-import { foldSiblings } from '../../cluster/version/folded.js';
-import type { VersionedObject } from '../../cluster/version/object.js';
+import { foldSiblings } from '../../cluster/versioning/folded.js';
+import type { VersionedObject } from '../../cluster/versioning/object.js';
 import type { DotName } from './ledger.js';
 
 const COUNTER_KEYS = ['count:0', 'cart:count:1', 'other:count:2', 'count:3', 'count:4'];

@@ -1,7 +1,7 @@
 /** Staged: a deleted collection stays deleted, however many have written it. A pop takes one element, whoever dies. */
 import test from 'ava';
 import { OPEN_ELEMENT_BYTES } from '../../cluster/collections/limits.js';
-import { PAGE_ROWS_MAX } from '../../cluster/replica/limits.js';
+import { PAGE_ROWS_MAX } from '../../cluster/storage/replica/limits.js';
 import { longTest } from '../long-test.js';
 import { BUSY_MS } from './busy.js';
 import { Story } from './story.js';

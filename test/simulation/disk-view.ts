@@ -1,8 +1,9 @@
 /** What a disk holds of each row, read as a node reads it that starts on it: rows of keys, and the journal over them. */
-import { readJournalRow } from '../../cluster/journal/journal-row.js';
+
 import { elementsOf, type KeyMark } from '../../cluster/ring/address.js';
-import { STORAGE_KIND, storedAddress } from '../../cluster/storage/layout.js';
-import type { MemoryDisk } from '../../cluster/storage/memory-store.js';
+import { STORAGE_KIND, storedAddress } from '../../cluster/storage/disk/layout.js';
+import type { MemoryDisk } from '../../cluster/storage/disk/memory-store.js';
+import { readJournalRow } from '../../cluster/storage/journal/journal-row.js';
 import { DB, nameOfRow } from './row-name.js';
 
 /** By the name of the row: its record. */

@@ -1,7 +1,7 @@
 /**
  * Chooses the properties of a run from its seed: keyspaces with their quorums, keys, and the behaviour of the cluster.
  */
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import type { ClusterOptions, Times } from './cluster.js';
 import type { Prng } from './prng.js';
 

@@ -5,9 +5,9 @@
 import test from 'ava';
 import { type ElasticMembership, isElastic } from '../../cluster/membership/membership.js';
 import type { ClusterNode } from '../../cluster/node.js';
-import type { WriteWaiter } from '../../cluster/replica/replica.js';
 import type { Partition } from '../../cluster/ring/slots.js';
-import { versionFingerprint } from '../../cluster/version/encoded.js';
+import type { WriteWaiter } from '../../cluster/storage/replica/replica.js';
+import { versionFingerprint } from '../../cluster/versioning/encoded.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';

@@ -1,4 +1,4 @@
-import type { Elements } from '../../cluster/replica/elements.js';
+import type { Elements } from '../../cluster/storage/replica/elements.js';
 
 /** How many rows each read of these elements gives from now on. */
 export function readsOf(elements: Elements): number[] {

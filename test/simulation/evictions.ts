@@ -1,6 +1,6 @@
 /** Keys that are evicted in a run: any node deletes any key that it holds, and soon forgets it with the others. */
 
-import { isLiveRecord } from '../../cluster/memory/record.js';
+import { isLiveRecord } from '../../cluster/storage/cache/record.js';
 import type { Cluster } from './cluster.js';
 import { isCounted } from './counting.js';
 import type { Ledger } from './ledger.js';

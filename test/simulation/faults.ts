@@ -2,7 +2,7 @@
  * What goes wrong in a run: faults, one after another and sometimes several at once, drawn from some kinds. What an
  * acknowledged write may lose by them is decided in `losses.ts`; the rest of the world knows no mercy.
  */
-import type { MemoryDisk } from '../../cluster/storage/memory-store.js';
+import type { MemoryDisk } from '../../cluster/storage/disk/memory-store.js';
 import { CHANGE_KINDS, type Changes } from './changes.js';
 import type { Cluster, Times } from './cluster.js';
 import type { Connectivity } from './connectivity.js';

@@ -1,11 +1,11 @@
 /** What the first commands on a long collection have to read after a start. */
 import test from 'ava';
 import { NAME_CURSOR_MIN } from '../../cluster/collections/key-command.js';
-import { BUFFER } from '../../cluster/replica/replica.js';
-import { STORAGE_KIND, storageKey } from '../../cluster/storage/layout.js';
-import type { MemoryStore } from '../../cluster/storage/memory-store.js';
-import type { ActorId } from '../../cluster/version/actor.js';
-import { encodeObject } from '../../cluster/version/codec.js';
+import { STORAGE_KIND, storageKey } from '../../cluster/storage/disk/layout.js';
+import type { MemoryStore } from '../../cluster/storage/disk/memory-store.js';
+import { BUFFER } from '../../cluster/storage/replica/replica.js';
+import type { ActorId } from '../../cluster/versioning/actor.js';
+import { encodeObject } from '../../cluster/versioning/codec.js';
 import { BUSY_MS } from './busy.js';
 import { readsOf } from './element-reads.js';
 import type { Machine } from './machine.js';

@@ -1,6 +1,6 @@
 /** What the simulator checks of flushes must be able to fail: each rule that is left out is found out. */
 import test from 'ava';
-import { Watermarks } from '../../cluster/replica/watermarks.js';
+import { Watermarks } from '../../cluster/storage/counts/watermarks.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';

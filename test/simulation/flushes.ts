@@ -10,8 +10,8 @@
  * a run excuse what is up to it.
  */
 import type { ClusterNode } from '../../cluster/node.js';
-import { decodeObject } from '../../cluster/version/codec.js';
-import { VALUE_KINDS } from '../../cluster/version/kinds.js';
+import { decodeObject } from '../../cluster/versioning/codec.js';
+import { VALUE_KINDS } from '../../cluster/versioning/kinds.js';
 import type { Cluster } from './cluster.js';
 import type { History, Request } from './history.js';
 import { type DotName, dotName, type Ledger } from './ledger.js';

@@ -1,8 +1,8 @@
 /** How news spreads in clusters of the real membership code, alone: no wire, no data. */
 import test from 'ava';
 import { byMode } from '../run-mode.js';
-import { GossipNet } from '../unit/membership/gossip-net.js';
-import { memberAt } from '../unit/membership/histories.js';
+import { GossipNet } from '../unit/cluster/membership/gossip-net.js';
+import { memberAt } from '../unit/cluster/membership/histories.js';
 import { BUSY_MS } from './busy.js';
 
 const NODES = 100;

@@ -4,9 +4,9 @@
  */
 import test from 'ava';
 import type { ClusterNode } from '../../cluster/node.js';
-import { BUFFER, LOG, PENDING } from '../../cluster/replica/replica.js';
-import { decodeObject } from '../../cluster/version/codec.js';
-import { type Dot, hasSeen } from '../../cluster/version/object.js';
+import { BUFFER, LOG, PENDING } from '../../cluster/storage/replica/replica.js';
+import { decodeObject } from '../../cluster/versioning/codec.js';
+import { type Dot, hasSeen } from '../../cluster/versioning/object.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';

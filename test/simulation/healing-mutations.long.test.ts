@@ -3,9 +3,9 @@
  * no other run meets the broken class.
  */
 import test, { type ExecutionContext } from 'ava';
-import { MerkleForest } from '../../cluster/anti-entropy/merkle-forest.js';
-import { LocalReaping } from '../../cluster/reaping/local-reaping.js';
-import { ROUND_DROP, ROUND_DROP_YOUNG } from '../../cluster/reaping/reap-question.js';
+import { MerkleForest } from '../../cluster/repair/anti-entropy/merkle-forest.js';
+import { LocalReaping } from '../../cluster/repair/tombstones/local-reaping.js';
+import { ROUND_DROP, ROUND_DROP_YOUNG } from '../../cluster/repair/tombstones/reap-question.js';
 import { BUSY_MS } from './busy.js';
 import { FORGETFUL, USUAL } from './draw.js';
 import { type Broken, findViolation } from './find-violation.js';

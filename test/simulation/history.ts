@@ -1,7 +1,7 @@
 /**
  * Records what the clients saw: each request and its answer, in the order of a counter that rises with each of them.
  */
-import type { VersionedObject } from '../../cluster/version/object.js';
+import type { VersionedObject } from '../../cluster/versioning/object.js';
 import type { DotName } from './ledger.js';
 import type { Life } from './machine.js';
 

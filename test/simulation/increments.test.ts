@@ -4,8 +4,8 @@
  */
 import test, { type ExecutionContext } from 'ava';
 import type { Failure } from '../../cluster/failure.js';
-import { siblingsOffset, siblingValue } from '../../cluster/version/encoded.js';
-import { foldedObject } from '../../cluster/version/folded.js';
+import { siblingsOffset, siblingValue } from '../../cluster/versioning/encoded.js';
+import { foldedObject } from '../../cluster/versioning/folded.js';
 import { BUSY_MS } from './busy.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';

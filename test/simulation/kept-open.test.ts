@@ -1,10 +1,10 @@
 /** Long collections that are open before a command needs them: at the next lead, and after an orderly stop. */
 import assert from 'node:assert/strict';
 import test from 'ava';
-import { Elements } from '../../cluster/replica/elements.js';
-import { LOT_COLLECTION_MIN } from '../../cluster/replica/limits.js';
 import { Address } from '../../cluster/ring/address.js';
-import { STORAGE_KIND } from '../../cluster/storage/layout.js';
+import { STORAGE_KIND } from '../../cluster/storage/disk/layout.js';
+import { Elements } from '../../cluster/storage/replica/elements.js';
+import { LOT_COLLECTION_MIN } from '../../cluster/storage/replica/limits.js';
 import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { runCommand } from './command.js';

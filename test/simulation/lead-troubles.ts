@@ -2,7 +2,7 @@
  * Clients of all nodes change the same keys by transfers, appends, increments and locks (`lead-clients.ts`), while something happens that
  * can make two nodes lead a key at once. Each node is the first primary of some keys, another one of others, and a fallback for the rest.
  */
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import { LeadClients } from './lead-clients.js';
 import { Prng } from './prng.js';
 import { ROW } from './small-cluster.js';

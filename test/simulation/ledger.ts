@@ -13,12 +13,12 @@
  */
 
 import { Batch } from '../../cluster/executor/batch.js';
-import type { StoreAnswer } from '../../cluster/memory/waiters.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Address } from '../../cluster/ring/address.js';
-import { decodeObject, type ObjectBytes } from '../../cluster/version/codec.js';
-import { type Dot, hasSeen, isLive, type Sibling, type VersionedObject } from '../../cluster/version/object.js';
-import type { RowGroup } from '../../cluster/version/row-group.js';
+import type { StoreAnswer } from '../../cluster/storage/cache/waiters.js';
+import { decodeObject, type ObjectBytes } from '../../cluster/versioning/codec.js';
+import { type Dot, hasSeen, isLive, type Sibling, type VersionedObject } from '../../cluster/versioning/object.js';
+import type { RowGroup } from '../../cluster/versioning/row-group.js';
 import { watchBatches } from './batch-watch.js';
 import { isCounted } from './counting.js';
 import { nameOfRow } from './row-name.js';

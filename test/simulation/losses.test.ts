@@ -1,6 +1,6 @@
 import test from 'ava';
-import { decodeObject } from '../../cluster/version/codec.js';
-import { objectLength } from '../../cluster/version/encoded.js';
+import { decodeObject } from '../../cluster/versioning/codec.js';
+import { objectLength } from '../../cluster/versioning/encoded.js';
 import { viewOf } from './disk-view.js';
 import { History } from './history.js';
 import { dotName, Ledger } from './ledger.js';

@@ -13,10 +13,10 @@
  * A copy at a node that is no primary of the key lasts only until W primaries have it. What the machine has itself may be
  * such a write: it has acknowledged it, and the other node is about to remove its copy. So that copy does not count.
  */
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
-import { decodeObject } from '../../cluster/version/codec.js';
-import { objectLength } from '../../cluster/version/encoded.js';
-import type { VersionedObject } from '../../cluster/version/object.js';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
+import { decodeObject } from '../../cluster/versioning/codec.js';
+import { objectLength } from '../../cluster/versioning/encoded.js';
+import type { VersionedObject } from '../../cluster/versioning/object.js';
 import type { Cluster } from './cluster.js';
 import { isCounted } from './counting.js';
 import { viewOf } from './disk-view.js';

@@ -1,14 +1,14 @@
 /** A machine of a simulated cluster. Its disk and its clock stay, while its processes come and go. */
 
+import { readU64 } from '../../cluster/bytes/words.js';
 import { nodeIdOf } from '../../cluster/membership/node-id.js';
 import { ClusterNode } from '../../cluster/node.js';
 import type { NodeOptions } from '../../cluster/options.js';
 import type { Timers } from '../../cluster/ports/timers.js';
 import type { World } from '../../cluster/ports/world.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
-import { STORAGE_KIND, storageKey } from '../../cluster/storage/layout.js';
-import { type MemoryDisk, MemoryStore } from '../../cluster/storage/memory-store.js';
-import { readU64 } from '../../cluster/version/words.js';
+import { STORAGE_KIND, storageKey } from '../../cluster/storage/disk/layout.js';
+import { type MemoryDisk, MemoryStore } from '../../cluster/storage/disk/memory-store.js';
 import { Bell } from './bell.js';
 import type { Network } from './network.js';
 import type { Prng } from './prng.js';

@@ -3,12 +3,12 @@
  * is there for it must find it within a few seeds. The same seeds pass where nothing is broken.
  */
 import test from 'ava';
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import type { Store } from '../../cluster/ports/store.js';
-import { STORED } from '../../cluster/replica/replica.js';
-import { STORAGE_KIND } from '../../cluster/storage/layout.js';
-import { decodeObject, encodeObject } from '../../cluster/version/codec.js';
-import type { VersionedObject } from '../../cluster/version/object.js';
+import { STORAGE_KIND } from '../../cluster/storage/disk/layout.js';
+import { STORED } from '../../cluster/storage/replica/replica.js';
+import { decodeObject, encodeObject } from '../../cluster/versioning/codec.js';
+import type { VersionedObject } from '../../cluster/versioning/object.js';
 import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { type Broken, findViolation } from './find-violation.js';

@@ -2,8 +2,8 @@
  * Runs after the faults of a run have ended. Everything must then become right by itself, within a limit of simulated
  * time.
  */
-import { decodeObject } from '../../cluster/version/codec.js';
-import { objectLength } from '../../cluster/version/encoded.js';
+import { decodeObject } from '../../cluster/versioning/codec.js';
+import { objectLength } from '../../cluster/versioning/encoded.js';
 import type { Changes } from './changes.js';
 import type { Cluster } from './cluster.js';
 import type { History } from './history.js';

@@ -5,9 +5,9 @@
 
 import type { Failure } from '../../cluster/failure.js';
 import type { Session } from '../../cluster/routing/session.js';
-import { decodeObject, type ObjectBytes } from '../../cluster/version/codec.js';
-import type { Written } from '../../cluster/version/encoded.js';
-import { isLive } from '../../cluster/version/object.js';
+import { decodeObject, type ObjectBytes } from '../../cluster/versioning/codec.js';
+import type { Written } from '../../cluster/versioning/encoded.js';
+import { isLive } from '../../cluster/versioning/object.js';
 import { GENTLE } from './draw.js';
 import { EPOCH_MS, type Tampering } from './machine.js';
 import { ABSENT, type Access, wrongOrders } from './order.js';

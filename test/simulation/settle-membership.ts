@@ -2,8 +2,9 @@
  * What must become true of the membership when no more nodes come or go: all nodes name the same members on the same
  * ring; each partition is held by its primaries and by no other node, and every node knows that; nothing is moving.
  */
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
+
 import type { Membership } from '../../cluster/membership/membership.js';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import type { Partition } from '../../cluster/ring/slots.js';
 import type { Cluster } from './cluster.js';
 

@@ -2,10 +2,11 @@
  * What must become true after the faults have ended, without any reads: all replicas of each key hold the same bytes,
  * no hint is left, no node keeps a copy that it should not have, and each tree matches the present records.
  */
-import { HASH_BYTES, keyHash, MerkleTree } from '../../cluster/anti-entropy/merkle-tree.js';
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
+
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
+import { HASH_BYTES, keyHash, MerkleTree } from '../../cluster/repair/anti-entropy/merkle-tree.js';
 import type { Partition } from '../../cluster/ring/slots.js';
-import { objectLength, versionFingerprint } from '../../cluster/version/encoded.js';
+import { objectLength, versionFingerprint } from '../../cluster/versioning/encoded.js';
 import { checkConvergence } from './checks.js';
 import type { Cluster } from './cluster.js';
 import { type DiskView, viewOf } from './disk-view.js';

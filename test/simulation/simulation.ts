@@ -1,10 +1,10 @@
 /** One run: a cluster, its clients and its faults grow from a seed, and what came of them is checked. */
 
 import type { Failure } from '../../cluster/failure.js';
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
 import type { ClusterNode } from '../../cluster/node.js';
-import { decodeObject } from '../../cluster/version/codec.js';
-import type { VersionedObject } from '../../cluster/version/object.js';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
+import { decodeObject } from '../../cluster/versioning/codec.js';
+import type { VersionedObject } from '../../cluster/versioning/object.js';
 import { Availability } from './availability.js';
 import { CHANGE_KINDS, Changes } from './changes.js';
 import { checkNoInvention, checkNoLostWrite, checkNoResurrection, checkReads } from './checks.js';
@@ -71,7 +71,7 @@ export interface SimulationOptions {
   readonly keyspaces?: (rows: readonly KeyspaceRow[]) => readonly KeyspaceRow[];
   readonly tampering?: Tampering;
   readonly print?: (line: string) => void;
-  /** Of all runs of a seed (`scripts/simulate/one-seed.ts`) this one alone. */
+  /** Of all runs of a seed (`scripts/verify/simulate/one-seed.ts`) this one alone. */
   readonly only?: 'leads' | 'once' | 'strict';
 }
 

@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { Failure } from '../../cluster/failure.js';
-import type { Written } from '../../cluster/version/encoded.js';
+import type { Written } from '../../cluster/versioning/encoded.js';
 import { longTest } from '../long-test.js';
 import { BUSY_MS } from './busy.js';
 import { Prng } from './prng.js';

@@ -3,7 +3,7 @@
  * thing; `simulation.ts` has everything at once.
  */
 
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import type { Session } from '../../cluster/routing/session.js';
 import { Cluster, type Times } from './cluster.js';
 import { GENTLE, USUAL } from './draw.js';

@@ -2,10 +2,11 @@
  * A simulated cluster without chance: the test decides who joins, who is cut off and who writes. All puts have an empty
  * context, so every acknowledged value must still be there at the end.
  */
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
+
 import { isElastic } from '../../cluster/membership/membership.js';
-import { decodeObject } from '../../cluster/version/codec.js';
-import { objectLength } from '../../cluster/version/encoded.js';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
+import { decodeObject } from '../../cluster/versioning/codec.js';
+import { objectLength } from '../../cluster/versioning/encoded.js';
 import { Cluster } from './cluster.js';
 import { GENTLE, USUAL } from './draw.js';
 import type { Machine, Tampering } from './machine.js';

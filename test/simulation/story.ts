@@ -2,11 +2,11 @@
 
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import type { Session } from '../../cluster/routing/session.js';
 import type { Change } from '../../cluster/updates/change.js';
-import { decodeObject } from '../../cluster/version/codec.js';
-import type { Sibling } from '../../cluster/version/object.js';
+import { decodeObject } from '../../cluster/versioning/codec.js';
+import type { Sibling } from '../../cluster/versioning/object.js';
 import { Changes } from './changes.js';
 import { runCommand } from './command.js';
 import { EPOCH_MS, type Machine } from './machine.js';

@@ -1,6 +1,6 @@
 /** Breaks one rule of strict keys on all nodes at a time: a story, or the simulator, must find it out. In a process of its own. */
 import test, { type ExecutionContext } from 'ava';
-import { isLiveRecord } from '../../cluster/memory/record.js';
+import { isLiveRecord } from '../../cluster/storage/cache/record.js';
 import { StrictDisk } from '../../cluster/strict/disk.js';
 import { Epochs } from '../../cluster/strict/epochs.js';
 import { Folders } from '../../cluster/strict/folders.js';

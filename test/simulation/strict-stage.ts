@@ -1,5 +1,5 @@
 /** For stories of strict keys. Whoever imports this can have single questions between nodes get lost. */
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import { Calls } from '../../cluster/strict/calls.js';
 import { type Questions, questionsOf } from '../../cluster/strict/questions.js';

@@ -1,5 +1,5 @@
 /** Clients of strict keys (`strict-clients.ts`) under faults that overlap. Nothing is excused, whatever is lost or cut off. */
-import type { KeyspaceRow } from '../../cluster/keyspaces/keyspaces.js';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import { leftToSettle } from './all-settled.js';
 import { Changes } from './changes.js';
 import type { LeadsResult } from './leads.js';

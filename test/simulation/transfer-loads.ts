@@ -2,8 +2,8 @@
 
 import type { Keys } from '../../cluster/executor/keys.js';
 import { appendChange } from '../../cluster/updates/string-operations.js';
-import { decodeObject } from '../../cluster/version/codec.js';
-import { foldSiblings } from '../../cluster/version/folded.js';
+import { decodeObject } from '../../cluster/versioning/codec.js';
+import { foldSiblings } from '../../cluster/versioning/folded.js';
 import { wrongSum } from './balances.js';
 import { circleIn, type Lists, type Transaction, wrongLists } from './contradictions.js';
 import type { Prng } from './prng.js';

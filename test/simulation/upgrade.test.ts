@@ -1,9 +1,9 @@
 /** A cluster is upgraded from the previous protocol and disk format. Until all nodes speak the latest version, any node can go back. */
 import test from 'ava';
-import { DISK_FORMAT, STORAGE_KIND, storageKey } from '../../cluster/storage/layout.js';
-import { decodeObject } from '../../cluster/version/codec.js';
-import { LARGE } from '../../cluster/version/kinds.js';
-import { decodeHead } from '../../cluster/version/large-collection.js';
+import { DISK_FORMAT, STORAGE_KIND, storageKey } from '../../cluster/storage/disk/layout.js';
+import { decodeObject } from '../../cluster/versioning/codec.js';
+import { LARGE } from '../../cluster/versioning/kinds.js';
+import { decodeHead } from '../../cluster/versioning/large-collection.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { BUSY_MS } from './busy.js';
 import type { Machine } from './machine.js';

@@ -2,9 +2,9 @@
 import test from 'ava';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Change } from '../../cluster/updates/change.js';
-import { decodeObject } from '../../cluster/version/codec.js';
-import { versionFingerprint } from '../../cluster/version/encoded.js';
-import { HybridClock } from '../../cluster/version/hybrid-clock.js';
+import { decodeObject } from '../../cluster/versioning/codec.js';
+import { versionFingerprint } from '../../cluster/versioning/encoded.js';
+import { HybridClock } from '../../cluster/versioning/hybrid-clock.js';
 import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { Cluster, type Times } from './cluster.js';

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import type { PeerSet } from '../../cluster/peers.js';
+import { FieldReader } from '../../cluster/bytes/byte-fields.js';
+import type { PeerSet } from '../../cluster/membership/peers.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
-import type { ActorId } from '../../cluster/version/actor.js';
-import { decodeObject, type ObjectBytes } from '../../cluster/version/codec.js';
-import type { RowGroup } from '../../cluster/version/row-group.js';
-import { FieldReader } from '../../cluster/wire/byte-fields.js';
+import type { ActorId } from '../../cluster/versioning/actor.js';
+import { decodeObject, type ObjectBytes } from '../../cluster/versioning/codec.js';
+import type { RowGroup } from '../../cluster/versioning/row-group.js';
 import { decodeStamp, STAMP_BYTES } from '../../cluster/wire/forward-stamp.js';
 import type { Peer, ReplyHandler } from '../../cluster/wire/peer.js';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';

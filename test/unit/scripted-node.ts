@@ -3,13 +3,18 @@ import { Core, type CoreOptions } from '../../cluster/core.js';
 import { Counters } from '../../cluster/counters.js';
 import type { StrictKeys } from '../../cluster/executor/strict-keys.js';
 import type { Failure } from '../../cluster/failure.js';
-import { type KeyspaceRow, Keyspaces } from '../../cluster/keyspaces/keyspaces.js';
 import type { Member } from '../../cluster/membership/membership.js';
+import { type KeyspaceRow, Keyspaces } from '../../cluster/placement/keyspaces/keyspaces.js';
 import { Routes } from '../../cluster/placement/routes.js';
 import type { World } from '../../cluster/ports/world.js';
 import type { HintKeeper, QuorumDependencies } from '../../cluster/quorum/dependencies.js';
 import { HedgeQueue } from '../../cluster/quorum/hedge.js';
 import { WritesInFlight } from '../../cluster/quorum/writes-in-flight.js';
+import type { Address } from '../../cluster/ring/address.js';
+import type { NodeId } from '../../cluster/ring/ring.js';
+import { type Partition, SLOT_COUNT, type Slot } from '../../cluster/ring/slots.js';
+import type { Session } from '../../cluster/routing/session.js';
+import type { MemoryDisk } from '../../cluster/storage/disk/memory-store.js';
 import {
   BUFFER,
   type Durability,
@@ -17,24 +22,19 @@ import {
   STORED,
   type StoreAnswer,
   type WriteWaiter,
-} from '../../cluster/replica/replica.js';
-import type { Address } from '../../cluster/ring/address.js';
-import type { NodeId } from '../../cluster/ring/ring.js';
-import { type Partition, SLOT_COUNT, type Slot } from '../../cluster/ring/slots.js';
-import type { Session } from '../../cluster/routing/session.js';
-import type { MemoryDisk } from '../../cluster/storage/memory-store.js';
+} from '../../cluster/storage/replica/replica.js';
 import type { Change } from '../../cluster/updates/change.js';
-import type { ActorId } from '../../cluster/version/actor.js';
-import { encodeObject, type ObjectBytes } from '../../cluster/version/codec.js';
-import { HybridClock } from '../../cluster/version/hybrid-clock.js';
-import type { VersionVector } from '../../cluster/version/object.js';
+import type { ActorId } from '../../cluster/versioning/actor.js';
+import { encodeObject, type ObjectBytes } from '../../cluster/versioning/codec.js';
+import { HybridClock } from '../../cluster/versioning/hybrid-clock.js';
+import type { VersionVector } from '../../cluster/versioning/object.js';
 import { Lateness } from '../../cluster/wire/forward-stamp.js';
 import { addressAt } from './address-at.js';
 import { ChangingMembership } from './changing-membership.js';
+import { ManualWorld } from './cluster/storage/disk/manual-world.js';
+import { OpenedReplica, PARTITIONS } from './cluster/storage/replica/opened-replica.js';
 import { FakePeer, FakePeers, valuesOf } from './fake-peer.js';
 import { FirstLeads } from './first-leads.js';
-import { OpenedReplica, PARTITIONS } from './replica/opened-replica.js';
-import { ManualWorld } from './storage/manual-world.js';
 
 export const HEDGE_DELAY_MS = 20;
 export const VALUE_BYTES_MAX = 1_000_000;

@@ -1,13 +1,13 @@
 /** HOT PATH. The body of `QUERY_KIND.batch`, and its response. `wire/PROTOCOL.md` specifies the bytes. */
 
-import { BUFFER, type Durability, FSYNC, LOG } from '../../memory/waiters.js';
+import { FieldReader, FieldWriter, MalformedFields, readEach } from '../../bytes/byte-fields.js';
+import { BYTES, enumOf, fieldsOf, listOf, NODE_ID, U64 } from '../../bytes/codecs.js';
+import { partOf } from '../../bytes/short-bytes.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
-import { partOf } from '../../short-bytes.js';
-import type { ObjectBytes } from '../../version/codec.js';
-import { siblingsOffset } from '../../version/encoded.js';
-import { FieldReader, FieldWriter, MalformedFields, readEach } from '../../wire/byte-fields.js';
-import { BYTES, enumOf, fieldsOf, listOf, NODE_ID, U64 } from '../../wire/codecs.js';
+import { BUFFER, type Durability, FSYNC, LOG } from '../../storage/cache/waiters.js';
+import type { ObjectBytes } from '../../versioning/codec.js';
+import { siblingsOffset } from '../../versioning/encoded.js';
 import { keyFault } from '../../wire/limits.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import { OBJECT, readAddress, writeAddress } from '../../wire/row-fields.js';

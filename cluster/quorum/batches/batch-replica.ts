@@ -1,14 +1,14 @@
 /** HOT PATH. A replica's side of the commit: checks and applies the batches of leaders, and completes those that a leader has left unfinished. */
 
-import { STORED, type WriteWaiter } from '../../memory/waiters.js';
+import { readable } from '../../bytes/byte-fields.js';
+import { copyOf } from '../../bytes/short-bytes.js';
 import type { Timer } from '../../ports/timers.js';
-import { mergeTogether, whenKnown } from '../../replica/when-known.js';
 import { isElement } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
-import { copyOf } from '../../short-bytes.js';
-import { hasSeenSiblings, highestCounter } from '../../version/encoded.js';
-import { rowGroupOf } from '../../version/row-group.js';
-import { readable } from '../../wire/byte-fields.js';
+import { STORED, type WriteWaiter } from '../../storage/cache/waiters.js';
+import { mergeTogether, whenKnown } from '../../storage/replica/when-known.js';
+import { hasSeenSiblings, highestCounter } from '../../versioning/encoded.js';
+import { rowGroupOf } from '../../versioning/row-group.js';
 import type { AnswerQuery } from '../../wire/queries.js';
 import type { QuorumDependencies } from '../dependencies.js';
 import { refusesTime } from '../impossible-time.js';

@@ -1,13 +1,13 @@
 /** HOT PATH. What the batches of this leader share: which replicas they can go to, and the commits that these have yet to learn of. */
 
-import { addTo } from '../../add-to.js';
-import type { KeyspaceRow } from '../../keyspaces/keyspaces.js';
-import { BUFFER, type Durability } from '../../memory/waiters.js';
+import { addTo } from '../../bytes/add-to.js';
+import type { KeyspaceRow } from '../../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../../placement/placement.js';
 import { countReachable, type Target } from '../../placement/target.js';
 import type { Timer } from '../../ports/timers.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
+import { BUFFER, type Durability } from '../../storage/cache/waiters.js';
 import type { Peer, QueryHandler } from '../../wire/peer.js';
 import type { QuorumDependencies } from '../dependencies.js';
 import { placementOf, unreachableQuorum } from '../key-placement.js';

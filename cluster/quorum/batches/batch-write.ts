@@ -1,12 +1,12 @@
 /** HOT PATH. The leader's side of one commit. The first replica that accepts the batch decides it, and only then does the local replica get it. */
 
-import type { CallFault } from '../../background/peer-calls.js';
 import type { Failure } from '../../failure.js';
-import { REFUSED, STORED, type WriteWaiter } from '../../memory/waiters.js';
 import type { Address } from '../../ring/address.js';
-import { rowGroupOf } from '../../version/row-group.js';
+import { REFUSED, STORED, type WriteWaiter } from '../../storage/cache/waiters.js';
+import { rowGroupOf } from '../../versioning/row-group.js';
 import { IGNORE_RESULT } from '../../wire/ignore-result.js';
 import type { Peer, QueryHandler } from '../../wire/peer.js';
+import type { CallFault } from '../../wire/peer-calls.js';
 import type { QuorumDependencies } from '../dependencies.js';
 import { type DurabilityPlan, durabilityPlan } from '../durability.js';
 import { placementOf } from '../key-placement.js';

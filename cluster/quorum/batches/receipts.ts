@@ -1,11 +1,11 @@
 /** What this node knows of forwarded requests, as their leader or as a replica. An origin that has lost a reply asks for it. */
 
-import { addTo } from '../../add-to.js';
+import { addTo } from '../../bytes/add-to.js';
+import { FieldWriter, readable, readFields } from '../../bytes/byte-fields.js';
+import { BYTES, decode, encode, fieldsOf, NODE_ID, oneOf, restOf, U32, U64, type ValueOf } from '../../bytes/codecs.js';
+import { copyOf } from '../../bytes/short-bytes.js';
 import type { Timer } from '../../ports/timers.js';
 import type { NodeId } from '../../ring/ring.js';
-import { copyOf } from '../../short-bytes.js';
-import { FieldWriter, readable, readFields } from '../../wire/byte-fields.js';
-import { BYTES, decode, encode, fieldsOf, NODE_ID, oneOf, restOf, U32, U64, type ValueOf } from '../../wire/codecs.js';
 import type { AnswerQuery } from '../../wire/queries.js';
 import type { QuorumDependencies } from '../dependencies.js';
 import type { ReceiptList } from './batch-message.js';

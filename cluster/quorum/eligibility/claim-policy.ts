@@ -1,6 +1,6 @@
 /** Decides which prefixes this node claims, and when it releases them (see `README.md`). */
 import type { Counters } from '../../counters.js';
-import type { Keyspaces } from '../../keyspaces/keyspaces.js';
+import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../../placement/placement.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';

@@ -13,7 +13,7 @@
  *   answer    u32
  * ```
  */
-import type { NodeId } from '../../ring/ring.js';
+
 import {
   decode,
   encode,
@@ -28,7 +28,8 @@ import {
   U32,
   U64,
   type ValueOf,
-} from '../../wire/codecs.js';
+} from '../../bytes/codecs.js';
+import type { NodeId } from '../../ring/ring.js';
 import type { Claim, ClaimList } from './claims.js';
 import type { Standing, Standings } from './standings.js';
 

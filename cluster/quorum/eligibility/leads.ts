@@ -13,6 +13,8 @@
  * one whose lead comes back.
  */
 
+import { readable } from '../../bytes/byte-fields.js';
+import { bytesOfText } from '../../bytes/short-bytes.js';
 import type { Placement } from '../../placement/placement.js';
 import type { Routes } from '../../placement/routes.js';
 import type { Target } from '../../placement/target.js';
@@ -20,9 +22,7 @@ import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
 import { Address, ownerKey, parseAddressName } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
-import { bytesOfText } from '../../short-bytes.js';
-import type { HybridClock } from '../../version/hybrid-clock.js';
-import { readable } from '../../wire/byte-fields.js';
+import type { HybridClock } from '../../versioning/hybrid-clock.js';
 import { NOTICE_MS } from '../../wire/limits.js';
 import type { Peer } from '../../wire/peer.js';
 import { type AnswerQuery, QUERY_KIND } from '../../wire/queries.js';

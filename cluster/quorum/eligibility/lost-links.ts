@@ -4,10 +4,10 @@
  */
 
 import { within } from '../../background/deadline.js';
-import { ask } from '../../background/peer-calls.js';
 import type { World } from '../../ports/world.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
+import { ask } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import { encodeReach } from './leads-message.js';
 import { LOST_AGAIN_MS, REACH_MS_MAX } from './limits.js';

@@ -8,11 +8,12 @@
  *   passed on, a question is one of `QUERY_KIND.onBehalf`: node 20, which asks | question
  * ```
  */
-import { ask, askWith, type CallFault } from '../../background/peer-calls.js';
+
+import { FieldWriter } from '../../bytes/byte-fields.js';
 import type { NodeId } from '../../ring/ring.js';
-import { FieldWriter } from '../../wire/byte-fields.js';
 import { decodeStamp, encodeStamp, STAMP_BYTES, type Stamp } from '../../wire/forward-stamp.js';
 import type { Peer } from '../../wire/peer.js';
+import { ask, askWith, type CallFault } from '../../wire/peer-calls.js';
 import { type AnswerQuery, QUERY_KIND, type Queries } from '../../wire/queries.js';
 
 const NODE_ID_BYTES = 20;

@@ -3,9 +3,7 @@
  * command needs them (see the table in `README.md`). No reply depends on this: a batch still checks a collection against the replica.
  */
 
-import { ask } from '../../background/peer-calls.js';
-import { CHANGED_MAX, ChangedRows } from '../../census/changed-rows.js';
-import type { Summary } from '../../census/tally.js';
+import { encode } from '../../bytes/codecs.js';
 import { isSameSummary } from '../../collections/agreement.js';
 import type { Preloading } from '../../collections/background-work.js';
 import type { KeyHeld } from '../../collections/data-type.js';
@@ -23,9 +21,11 @@ import type { QuorumDependencies } from '../../quorum/dependencies.js';
 import { isLeader, isPrimary, placementOf } from '../../quorum/key-placement.js';
 import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
-import type { ObjectBytes } from '../../version/codec.js';
-import { LARGE } from '../../version/kinds.js';
-import { encode } from '../../wire/codecs.js';
+import { CHANGED_MAX, ChangedRows } from '../../storage/counts/changed-rows.js';
+import type { Summary } from '../../storage/counts/tally.js';
+import type { ObjectBytes } from '../../versioning/codec.js';
+import { LARGE } from '../../versioning/kinds.js';
+import { ask } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import {
   AHEAD_PAUSE_MS,

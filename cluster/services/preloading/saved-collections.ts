@@ -10,15 +10,15 @@
  */
 
 import { pagesOf } from '../../background/store-pages.js';
-import type { Summary } from '../../census/tally.js';
-import { type PackedElements, PIECES_FORMAT } from '../../packed/packed-elements.js';
+import { FieldReader, FieldWriter, readable, readEach } from '../../bytes/byte-fields.js';
+import { type PackedElements, PIECES_FORMAT } from '../../collections/packed/packed-elements.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Store } from '../../ports/store.js';
 import { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
-import { kindRange, STORAGE_KIND, storageKey } from '../../storage/layout.js';
-import { readRow, writeRows } from '../../storage/store-calls.js';
-import { FieldReader, FieldWriter, readable, readEach } from '../../wire/byte-fields.js';
+import type { Summary } from '../../storage/counts/tally.js';
+import { kindRange, STORAGE_KIND, storageKey } from '../../storage/disk/layout.js';
+import { readRow, writeRows } from '../../storage/disk/store-calls.js';
 import { SAVED_ROW_BYTES, SAVING_MS_MAX } from './limits.js';
 
 /** Places are partitions of storage keys. */

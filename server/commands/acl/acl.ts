@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { UNKNOWN_BYTES_MAX } from '../../acl/limits.js';
 import { denialOf } from '../../acl/permission.js';
-import { CATEGORIES, isCategory } from '../../catalogue/categories.js';
+import { CATEGORIES, isCategory } from '../../protocol/catalog/categories.js';
 import { allFrom } from '../arguments/secret-arguments.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, runSubcommand } from '../command.js';

@@ -1,6 +1,6 @@
 /** The bytes that Redis 7.0 would need for a collection. Exact for packed ones, an estimate for the others, as in Redis. */
-import { type Collection, decodeCollection } from '../../../cluster/version/collection.js';
-import { parseInteger } from '../../../cluster/version/decimal.js';
+import { type Collection, decodeCollection } from '../../../cluster/versioning/collection.js';
+import { parseInteger } from '../../../cluster/versioning/decimal.js';
 import { arrayUsage } from '../arrays/slices.js';
 import { allocated, OBJECT_BYTES, stringBytes, TABLE_ENTRY_BYTES } from './redis-memory.js';
 

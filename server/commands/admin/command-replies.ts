@@ -1,7 +1,7 @@
 /** How `COMMAND` describes commands: the shapes of Redis 7.0, made from the rows. */
 
-import type { Command } from '../../catalogue/command-table.js';
-import type { ArgumentRow, KeySpec } from '../../catalogue/described-command.js';
+import type { Command } from '../../protocol/catalog/command-table.js';
+import type { ArgumentRow, KeySpec } from '../../protocol/catalog/described-command.js';
 import { binary, type Fields, type Reply, setOf, simple } from '../reply.js';
 
 /** One command of `COMMAND INFO`. */

@@ -1,19 +1,19 @@
 import { readFileSync } from 'node:fs';
 import { audit } from '../../../cluster/ports/log.js';
 import { DEFAULT_USER } from '../../acl/user-store.js';
-import { compileGlob } from '../../catalogue/glob.js';
 import { usualName } from '../../config/option-aliases.js';
 import { withoutEffect } from '../../config/redis-options.js';
 import { replaceFile } from '../../config/replace-file.js';
 import { rewrittenConfig } from '../../config/rewrite-config.js';
 import { readable } from '../../config/text-lines.js';
-import type { ClientConnection } from '../../net/connection.js';
-import type { Server } from '../../server.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
+import { compileGlob } from '../../protocol/catalog/glob.js';
 import { secretValues } from '../arguments/secret-arguments.js';
 import { type Call, type CommandRow, runSubcommand } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { answerOnceTold } from '../errors.js';
 import { binary, OK, respond } from '../reply.js';
+import type { Server } from '../server.js';
 import { HELP_ROW } from '../subcommand-help.js';
 
 function get({ server, args, slot }: Call) {

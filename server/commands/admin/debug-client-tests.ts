@@ -2,8 +2,8 @@
  * Subcommands of `DEBUG` that test suites of clients and tools use, with the replies of Redis 7.0. None of them causes
  * a fault.
  */
-import { dumpedValue } from '../../rdb/stored-value.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { dumpedValue } from '../../datatypes/rdb/stored-value.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import { always, type Call, refuse } from '../command.js';

@@ -2,9 +2,9 @@
  * `DEBUG` causes faults, for tests of clusters. As in Redis it is one command, and its first argument says what to do.
  */
 import { createHash } from 'node:crypto';
-import type { ObjectBytes } from '../../../cluster/version/codec.js';
-import { objectLength } from '../../../cluster/version/encoded.js';
-import type { FaultInjection } from '../../faults/fault-injection.js';
+import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
+import { objectLength } from '../../../cluster/versioning/encoded.js';
+import type { FaultInjection } from '../../net/fault-injection/fault-injection.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { always, type Call, type CommandRow, refuse } from '../command.js';
 import { fail } from '../command-error.js';

@@ -1,7 +1,7 @@
 /** Commands for whole databases: emptying and swapping them. */
 import type { Failure } from '../../../cluster/failure.js';
 import { DB_COUNT } from '../../../cluster/ring/address.js';
-import type { ClientConnection } from '../../net/connection.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
 import { checkDatabase } from '../arguments/database-argument.js';
 import { INT32_MAX, INT32_MIN, keyword, parseInt64 } from '../arguments/words.js';
 import type { Call, CommandRow } from '../command.js';

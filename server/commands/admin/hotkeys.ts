@@ -1,6 +1,6 @@
 /** `HOTKEYS`, with the words of Redis 8.8. */
 import { SLOT_COUNT } from '../../../cluster/ring/slots.js';
-import { HotKeys, type HotKeysChoice } from '../../observe/hot-keys.js';
+import { HotKeys, type HotKeysChoice } from '../../monitoring/node/hot-keys.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, runSubcommand } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';

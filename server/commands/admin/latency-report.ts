@@ -1,7 +1,7 @@
 /** The texts of `LATENCY GRAPH` and `LATENCY DOCTOR`. */
 
-import type { SpikeSeries } from '../../observe/latency-spikes.js';
-import { sparkLine } from '../../observe/spark-line.js';
+import type { SpikeSeries } from '../../monitoring/node/latency-spikes.js';
+import { sparkLine } from '../../monitoring/node/spark-line.js';
 
 const COLUMNS = 80;
 const MINUTE_S = 60;

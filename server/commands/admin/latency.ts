@@ -1,5 +1,5 @@
-import type { Command } from '../../catalogue/command-table.js';
-import { COMMAND_PREFIX } from '../../observe/latency-book.js';
+import { COMMAND_PREFIX } from '../../monitoring/node/latency-book.js';
+import type { Command } from '../../protocol/catalog/command-table.js';
 import { type Call, type CommandRow, runSubcommand } from '../command.js';
 import { fail } from '../command-error.js';
 import { binary, respond, verbatim } from '../reply.js';

@@ -1,8 +1,8 @@
+import { REDIS_VERSION } from '../../protocol/redis-version.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { Call, CommandRow } from '../command.js';
 import { fail, NOT_AN_INTEGER } from '../command-error.js';
 import { respond, verbatim } from '../reply.js';
-import { REDIS_VERSION } from '../version.js';
 
 /**
  * How many numbers the picture of a version takes: columns and rows, and for version 5 the squares in each. Further

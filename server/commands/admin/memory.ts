@@ -1,11 +1,11 @@
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
-import type { Server } from '../../server.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { always, type Call, type CommandRow, runSubcommand } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { encodingOf } from '../keys/encoding.js';
 import { describing } from '../keys/object.js';
 import { double, OK, respond, verbatim } from '../reply.js';
+import type { Server } from '../server.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { collectionUsage } from './collection-memory.js';
 import { keyUsage, valueUsage } from './redis-memory.js';
@@ -35,7 +35,7 @@ function usage(call: Call) {
   usageOfKey(call);
 }
 
-/** The number makes no difference: `collections/sample.ts` says how many elements are looked at. */
+/** The number makes no difference: `server/datatypes/sample.ts` says how many elements are looked at. */
 function checkSamples(args: readonly Buffer[]): void {
   for (let at = 3; at < args.length; at += 2) {
     const count = args[at + 1];

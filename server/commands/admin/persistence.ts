@@ -1,11 +1,11 @@
 /** `SAVE` and similar commands. Writes are stored as they come; these commands wait until the disk has them. */
 
-import { reasonOf } from '../../leave/faults.js';
-import type { Server } from '../../server.js';
+import { reasonOf } from '../../migration/to-redis/faults.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { OK, respond, simple } from '../reply.js';
+import type { Server } from '../server.js';
 
 const ALREADY_RUNNING = 'ERR Background save already in progress';
 

@@ -1,15 +1,16 @@
 /** `REPLICAOF`, `ROLE`, and `DYNAMO FOLLOW`, by which `cartwheel follow` tells the cluster what it copies. */
-import type { ArgumentRow } from '../../catalogue/described-command.js';
-import type { FollowedSource, FollowNote, KeyspaceRule } from '../../follow/following.js';
-import { linkState, offsetOf } from '../../follow/link-state.js';
-import { isOfCluster } from '../../follow/own-addresses.js';
-import { refusalText } from '../../follow/refused-keys.js';
-import type { Server } from '../../server.js';
+
+import type { FollowedSource, FollowNote, KeyspaceRule } from '../../migration/from-redis/following.js';
+import { linkState, offsetOf } from '../../migration/from-redis/link-state.js';
+import { refusalText } from '../../migration/from-redis/refused-keys.js';
+import type { ArgumentRow } from '../../protocol/catalog/described-command.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from '../command-error.js';
 import { answerOnceTold } from '../errors.js';
+import { isOfCluster } from '../replication/own-addresses.js';
 import { OK, type Reply, respond, simple } from '../reply.js';
+import type { Server } from '../server.js';
 
 const PORT_MAX = 65_535n;
 const HAS_KEYS =

@@ -1,5 +1,5 @@
-import type { Server } from '../../server.js';
 import { fail } from '../command-error.js';
+import type { Server } from '../server.js';
 import { INT32_MAX, INT32_MIN, integerOf } from './words.js';
 
 const OUT_OF_RANGE = 'ERR DB index is out of range';

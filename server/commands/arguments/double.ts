@@ -1,6 +1,6 @@
 /** Numbers with a fraction, as `strtod` in C reads them. */
-import { binaryText } from '../../../cluster/short-bytes.js';
-import { safeInteger } from '../../../cluster/version/counter-add.js';
+import { binaryText } from '../../../cluster/bytes/short-bytes.js';
+import { safeInteger } from '../../../cluster/versioning/counter-add.js';
 
 export const NOT_A_FLOAT = 'ERR value is not a valid float';
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;

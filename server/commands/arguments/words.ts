@@ -1,5 +1,5 @@
-import { binaryText } from '../../../cluster/short-bytes.js';
-import { parseInteger } from '../../../cluster/version/decimal.js';
+import { binaryText } from '../../../cluster/bytes/short-bytes.js';
+import { parseInteger } from '../../../cluster/versioning/decimal.js';
 import { fail, NOT_AN_INTEGER } from '../command-error.js';
 
 const LOWER_A = 97;

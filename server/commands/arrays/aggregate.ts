@@ -1,11 +1,11 @@
 /** `AROP`: what the values in a range of an array come to. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import type { Element } from '../../../cluster/version/collection.js';
-import { ARRAY } from '../../collections/sparse-array.js';
-import { eachOf } from '../../collections/work.js';
-import { pointedText } from '../../rdb/array-value.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import type { Element } from '../../../cluster/versioning/collection.js';
+import { pointedText } from '../../datatypes/rdb/array-value.js';
+import { ARRAY } from '../../datatypes/sparse-array.js';
+import { eachOf } from '../../datatypes/work.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { fail, wrongArity } from '../command-error.js';

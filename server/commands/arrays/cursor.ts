@@ -1,9 +1,9 @@
 /** Commands that use the cursor of an array: it as a log, or as a ring of the latest values. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import { INDEX_MAX, nameOfIndex, parseIndex } from '../../collections/array-names.js';
-import { ARRAY, type SparseArray } from '../../collections/sparse-array.js';
-import { eachOf } from '../../collections/work.js';
+import { INDEX_MAX, nameOfIndex, parseIndex } from '../../datatypes/array-names.js';
+import { ARRAY, type SparseArray } from '../../datatypes/sparse-array.js';
+import { eachOf } from '../../datatypes/work.js';
 import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { fail, SYNTAX_ERROR, wrongArity } from '../command-error.js';

@@ -1,11 +1,11 @@
 /** Commands that read, write and delete elements of an array by their indexes. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import { INDEX_MAX, indexOfName, nameOfIndex, parseIndex } from '../../collections/array-names.js';
-import { replyFault } from '../../collections/reply-fault.js';
-import { ARRAY, type SparseArray } from '../../collections/sparse-array.js';
-import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { INDEX_MAX, indexOfName, nameOfIndex, parseIndex } from '../../datatypes/array-names.js';
+import { replyFault } from '../../datatypes/reply-fault.js';
+import { ARRAY, type SparseArray } from '../../datatypes/sparse-array.js';
+import { eachOf, ITEMS_A_STEP } from '../../datatypes/work.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { fail, SYNTAX_ERROR, wrongArity } from '../command-error.js';

@@ -1,11 +1,11 @@
 /** `ARGREP`: the elements of an array whose values fit some texts or patterns. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import type { Element } from '../../../cluster/version/collection.js';
-import { compileExactGlob } from '../../catalogue/glob.js';
-import { indexOfName, parseIndex } from '../../collections/array-names.js';
-import { ARRAY } from '../../collections/sparse-array.js';
-import { eachOf } from '../../collections/work.js';
+import type { Element } from '../../../cluster/versioning/collection.js';
+import { indexOfName, parseIndex } from '../../datatypes/array-names.js';
+import { ARRAY } from '../../datatypes/sparse-array.js';
+import { eachOf } from '../../datatypes/work.js';
+import { compileExactGlob } from '../../protocol/catalog/glob.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';

@@ -1,7 +1,7 @@
 /** Indexes of arrays in arguments and in replies. */
-import type { Element } from '../../../cluster/version/collection.js';
-import { indexOfName, parseIndex } from '../../collections/array-names.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import type { Element } from '../../../cluster/versioning/collection.js';
+import { indexOfName, parseIndex } from '../../datatypes/array-names.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { integerOf } from '../arguments/words.js';
 import { fail } from '../command-error.js';
 

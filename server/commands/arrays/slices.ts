@@ -2,10 +2,10 @@
 
 import type { Work } from '../../../cluster/collections/key-command.js';
 import { workNow } from '../../../cluster/collections/key-command.js';
-import { ARRAY_CURSOR, type Element } from '../../../cluster/version/collection.js';
-import { INDEX_MAX, indexOfName } from '../../collections/array-names.js';
-import { ARRAY } from '../../collections/sparse-array.js';
-import { eachOf } from '../../collections/work.js';
+import { ARRAY_CURSOR, type Element } from '../../../cluster/versioning/collection.js';
+import { INDEX_MAX, indexOfName } from '../../datatypes/array-names.js';
+import { ARRAY } from '../../datatypes/sparse-array.js';
+import { eachOf } from '../../datatypes/work.js';
 import { allocated, OBJECT_BYTES } from '../admin/redis-memory.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';

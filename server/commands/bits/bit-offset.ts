@@ -1,6 +1,6 @@
-import type { Server } from '../../server.js';
 import { integerOf } from '../arguments/words.js';
 import { fail } from '../command-error.js';
+import type { Server } from '../server.js';
 
 const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 const HASH = 35; // #

@@ -1,7 +1,7 @@
 import type { BitfieldStep } from '../../../cluster/updates/bitfield.js';
-import type { Server } from '../../server.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { fail, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
+import type { Server } from '../server.js';
 import { parseBitOffset } from './bit-offset.js';
 
 const BAD_TYPE = 'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';

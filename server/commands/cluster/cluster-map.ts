@@ -4,9 +4,9 @@
  * that still receive them are replicas that are loading.
  */
 
-import type { KeyspaceRow } from '../../../cluster/keyspaces/keyspaces.js';
 import type { ClientPorts } from '../../../cluster/membership/client-ports.js';
 import type { Member } from '../../../cluster/membership/membership.js';
+import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import type { Placement } from '../../../cluster/placement/placement.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import { type Partition, SLOT_COUNT, type Slot, slotsOf } from '../../../cluster/ring/slots.js';

@@ -1,5 +1,5 @@
 /** `CLUSTER SLOTS` and `CLUSTER SHARDS` as Redis 7.0 shapes them. */
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { type Reply, writeReply } from '../reply.js';
 import { type ClusterMap, portFor, type ShownNode, servedRanges, shardsOf } from './cluster-map.js';
 

@@ -1,10 +1,10 @@
 import { type ElasticMembership, isElastic } from '../../../cluster/membership/membership.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
-import type { ReplySlot } from '../../net/reply-line.js';
-import type { Server } from '../../server.js';
+import type { ReplySlot } from '../../net/connection/reply-line.js';
 import { type Call, refuse } from '../command.js';
 import { fail } from '../command-error.js';
 import { OK, respond } from '../reply.js';
+import type { Server } from '../server.js';
 
 /** The error if the membership of a single node can't change. */
 const STANDS_ALONE =

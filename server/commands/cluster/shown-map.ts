@@ -1,6 +1,6 @@
 /** The map of the cluster as this node shows it to a client. */
-import type { ClientConnection } from '../../net/connection.js';
-import type { Server } from '../../server.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
+import type { Server } from '../server.js';
 import { type ClusterMap, clusterMap } from './cluster-map.js';
 
 /**

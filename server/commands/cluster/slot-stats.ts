@@ -1,6 +1,7 @@
 /** `CLUSTER SLOT-STATS`: how many keys each slot has of which this node is the master, and what its commands have taken. */
-import { isLiveRecord } from '../../../cluster/memory/record.js';
+
 import { partitionOf, SLOT_COUNT, type Slot, slotOf } from '../../../cluster/ring/slots.js';
+import { isLiveRecord } from '../../../cluster/storage/cache/record.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail } from '../command-error.js';

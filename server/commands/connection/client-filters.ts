@@ -1,9 +1,9 @@
 /** Which connections `CLIENT LIST` tells of and `CLIENT KILL` closes: the options of Redis 8.8 and Valkey 9.1, each with its `NOT-`. */
-import { flagsOf } from '../../net/client-line.js';
-import type { ClientConnection } from '../../net/connection.js';
-import type { Server } from '../../server.js';
+import { flagsOf } from '../../net/connection/client-line.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
 import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
+import type { Server } from '../server.js';
 
 type Filter = (client: ClientConnection) => boolean;
 

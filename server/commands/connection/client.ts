@@ -1,5 +1,5 @@
-import { clientLine } from '../../net/client-line.js';
-import type { ClientConnection } from '../../net/connection.js';
+import { clientLine } from '../../net/connection/client-line.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
 import { isPrintableWord, nameRefusal } from '../arguments/printable-word.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';

@@ -1,9 +1,8 @@
 import type { LoginVerdict } from '../../acl/access-control.js';
 import { DEFAULT_USER } from '../../acl/user-store.js';
-import type { ClientConnection } from '../../net/connection.js';
-import type { ReplySlot } from '../../net/reply-line.js';
-import type { RespVersion } from '../../resp/reply-buffer.js';
-import type { Server } from '../../server.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
+import type { ReplySlot } from '../../net/connection/reply-line.js';
+import type { RespVersion } from '../../protocol/resp/reply-buffer.js';
 import { announcedMode } from '../announced-mode.js';
 import { databaseOf } from '../arguments/database-argument.js';
 import { nameRefusal } from '../arguments/printable-word.js';
@@ -13,6 +12,7 @@ import { behindOthers } from '../behind-others.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, wrongArity } from '../command-error.js';
 import { OK, respond, simple } from '../reply.js';
+import type { Server } from '../server.js';
 
 const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
 const PONG = simple('PONG');

@@ -1,6 +1,6 @@
 /** `CLIENT TRACKING` and its kin: clients that cache keys hear when these change. */
-import type { ClientConnection } from '../../net/connection.js';
-import type { TrackingChoice } from '../../tracking/tracker.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
+import type { TrackingChoice } from '../../notifications/tracking/tracker.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import type { Call, CommandRow } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';

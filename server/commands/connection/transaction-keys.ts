@@ -1,9 +1,9 @@
 import type { WantedKey } from '../../../cluster/executor/locked-key.js';
-import { type DescribedCommand, keyPositions } from '../../catalogue/described-command.js';
-import type { ClientConnection } from '../../net/connection.js';
-import type { WatchedKey } from '../../net/transaction.js';
-import type { Server } from '../../server.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
+import type { WatchedKey } from '../../net/connection/transaction.js';
+import { type DescribedCommand, keyPositions } from '../../protocol/catalog/described-command.js';
 import { keyword } from '../arguments/words.js';
+import type { Server } from '../server.js';
 
 /** Where the commands name another database: `SELECT` for all that follow, the others for their second key. */
 const DATABASE_WORD = { select: 1, move: 2 } as const;

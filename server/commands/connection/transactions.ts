@@ -5,14 +5,13 @@
 
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
-import { KEYS_AT_ONCE, REQUESTS_A_TURN } from '../../admission/limits.js';
-import { answersAtOnce } from '../../catalogue/described-command.js';
-import type { ClientConnection } from '../../net/connection.js';
-import { WATCHED_BYTES_MAX, WATCHED_KEYS_MAX } from '../../net/limits.js';
-import { ReplySlot } from '../../net/reply-line.js';
-import { type Outgoing, QueuedRequests, type WatchedKey, WatchedKeys } from '../../net/transaction.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
-import type { Server } from '../../server.js';
+import { KEYS_AT_ONCE, REQUESTS_A_TURN } from '../../net/admission/limits.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
+import { WATCHED_BYTES_MAX, WATCHED_KEYS_MAX } from '../../net/connection/limits.js';
+import { ReplySlot } from '../../net/connection/reply-line.js';
+import { type Outgoing, QueuedRequests, type WatchedKey, WatchedKeys } from '../../net/connection/transaction.js';
+import { answersAtOnce } from '../../protocol/catalog/described-command.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { checkKeys } from '../arguments/key-argument.js';
 import { type CommandRow, type Handler, refuse } from '../command.js';
 import { CommandError, fail } from '../command-error.js';
@@ -23,6 +22,7 @@ import { hasNewElements, isThere, type KeyMark, markKey, NOTHING, stateOf } from
 import { type Program, runProgram, type Steps } from '../program.js';
 import { sendAll } from '../pubsub/publishing.js';
 import { OK, respond } from '../reply.js';
+import type { Server } from '../server.js';
 import { hasUnnamedKeys, keysOf } from './transaction-keys.js';
 
 const WITHOUT_MULTI = 'ERR EXEC without MULTI';

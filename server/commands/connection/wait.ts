@@ -1,5 +1,5 @@
 /** `WAIT` and `WAITAOF`: how many replicas hold the latest writes of this connection, and on how many disks these are. */
-import type { Block } from '../../net/client-state.js';
+import type { Block } from '../../net/connection/client-state.js';
 import { integerOf, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, finish, type Handler } from '../command.js';
 import { CommandError, fail, UNBLOCKED } from '../command-error.js';

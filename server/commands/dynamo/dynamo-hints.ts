@@ -1,6 +1,6 @@
-import type { PendingHints } from '../../../cluster/handoff/hints.js';
 import type { Member } from '../../../cluster/membership/membership.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import type { PendingHints } from '../../../cluster/repair/handoff/hints.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { writeReply } from '../reply.js';
 import { nodeFields } from './dynamo-replies.js';
 

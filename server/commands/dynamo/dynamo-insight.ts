@@ -1,9 +1,9 @@
 /** The subcommands of `DYNAMO` that tell of the load and the keys of the whole cluster, as JSON. */
 import { readablePatterns } from '../../acl/permission.js';
-import type { HistoryChoice } from '../../insight/history.js';
-import type { Insight } from '../../insight/insight.js';
-import type { KeyQuestion } from '../../insight/key-question.js';
-import { COUNT_DEFAULT, COUNT_MAX } from '../../insight/limits.js';
+import type { HistoryChoice } from '../../monitoring/cluster/history.js';
+import type { Insight } from '../../monitoring/cluster/insight.js';
+import type { KeyQuestion } from '../../monitoring/cluster/key-question.js';
+import { COUNT_DEFAULT, COUNT_MAX } from '../../monitoring/cluster/limits.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { Call, CommandRow, Handler } from '../command.js';
 import { fail, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';

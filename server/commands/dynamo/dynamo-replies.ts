@@ -1,13 +1,13 @@
 /** What `DYNAMO` answers: maps in RESP3, names and values in turn in RESP2. */
 import { createHash } from 'node:crypto';
-import type { KeyspaceRow } from '../../../cluster/keyspaces/keyspaces.js';
 import type { Member } from '../../../cluster/membership/membership.js';
+import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import type { Role } from '../../../cluster/placement/placement.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Partition, Slot } from '../../../cluster/ring/slots.js';
 import { type Copy, unionOf } from '../../../cluster/services/inspect-replicas.js';
-import { type Dot, hasSeen, type Sibling, type VersionedObject } from '../../../cluster/version/object.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { type Dot, hasSeen, type Sibling, type VersionedObject } from '../../../cluster/versioning/object.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { type Fields, type Reply, writeReply } from '../reply.js';
 
 /** Enough hex digits of a value's SHA-256 to tell values apart. */

@@ -1,17 +1,17 @@
 /** `DYNAMO STATUS`: what `cartwheel status` finds out, over the links between the nodes. */
 import { countReachable } from '../../../cluster/placement/target.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
-import type { NodeView, RingReport, StatusReport } from '../../insight/status-report.js';
-import type { Server } from '../../server.js';
-import { statusOf } from '../../status/cluster-status.js';
-import { faultsOf, remediesOf } from '../../status/faults.js';
-import { readInfo } from '../../status/info-text.js';
-import { type NodeAnswer, SECTIONS } from '../../status/node-answer.js';
-import type { NodeStatus } from '../../status/status-fields.js';
+import { readInfo } from '../../client/info-text.js';
+import type { NodeView, RingReport, StatusReport } from '../../monitoring/cluster/status-report.js';
+import { statusOf } from '../../monitoring/status/cluster-status.js';
+import { faultsOf, remediesOf } from '../../monitoring/status/faults.js';
+import { type NodeAnswer, SECTIONS } from '../../monitoring/status/node-answer.js';
+import type { NodeStatus } from '../../monitoring/status/status-fields.js';
 import { infoText as clusterInfoText } from '../cluster/cluster-map.js';
 import { mapOf } from '../cluster/shown-map.js';
 import type { Call } from '../command.js';
 import { infoText } from '../info/info.js';
+import type { Server } from '../server.js';
 import { transferFields } from './dynamo-transfers.js';
 import { answerWithReport } from './report-reply.js';
 

@@ -1,17 +1,17 @@
 /** `DYNAMO STRICT` and `DYNAMO FENCE`: how strict keyspaces stand, and the number of a lock's holder. */
 
 import { WRONG_TYPE } from '../../../cluster/updates/held.js';
-import { decodeObject } from '../../../cluster/version/codec.js';
-import { foldSiblings } from '../../../cluster/version/folded.js';
-import { COLLECTION, LARGE } from '../../../cluster/version/kinds.js';
-import { isLive } from '../../../cluster/version/object.js';
-import type { Server } from '../../server.js';
+import { decodeObject } from '../../../cluster/versioning/codec.js';
+import { foldSiblings } from '../../../cluster/versioning/folded.js';
+import { COLLECTION, LARGE } from '../../../cluster/versioning/kinds.js';
+import { isLive } from '../../../cluster/versioning/object.js';
 import { keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { refusesFailure } from '../errors.js';
 import { binary, OK, respond } from '../reply.js';
+import type { Server } from '../server.js';
 
 /** Also fields of `INFO`. The places are those that this node leads. */
 export function strictFields({ node }: Server): (readonly [name: string, value: string | number])[] {

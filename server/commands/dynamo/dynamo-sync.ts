@@ -1,8 +1,8 @@
-import type { PartitionSync } from '../../../cluster/anti-entropy/anti-entropy.js';
-import type { ExchangeReport } from '../../../cluster/anti-entropy/exchange.js';
 import type { Member } from '../../../cluster/membership/membership.js';
+import type { PartitionSync } from '../../../cluster/repair/anti-entropy/anti-entropy.js';
+import type { ExchangeReport } from '../../../cluster/repair/anti-entropy/exchange.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { type Fields, writeReply } from '../reply.js';
 import { nodeFields } from './dynamo-replies.js';
 

@@ -1,6 +1,6 @@
 import type { Member } from '../../../cluster/membership/membership.js';
-import type { TransferProgress } from '../../../cluster/transfer/progress.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import type { TransferProgress } from '../../../cluster/repair/rebalance/progress.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { type Reply, writeReply } from '../reply.js';
 
 /** One entry of `DYNAMO TRANSFERS`: partitions that move to or from one other node. */

@@ -4,8 +4,7 @@ import type { Member, MemberState } from '../../../cluster/membership/membership
 import { roleAt } from '../../../cluster/placement/placement.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import { type Partition, partitionOf, slotOf } from '../../../cluster/ring/slots.js';
-import { COUNTERS_PER_MS } from '../../../cluster/version/hybrid-clock.js';
-import type { Server } from '../../server.js';
+import { COUNTERS_PER_MS } from '../../../cluster/versioning/hybrid-clock.js';
 import { followSubcommand } from '../admin/replicaof.js';
 import { checkKey } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
@@ -13,6 +12,7 @@ import { answerChange, changeableMembership } from '../cluster/elastic.js';
 import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
 import { fail, wrongArity } from '../command-error.js';
 import { OK, respond } from '../reply.js';
+import type { Server } from '../server.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { empty, fill } from './dynamo-fill.js';
 import { writeHints } from './dynamo-hints.js';

@@ -1,5 +1,5 @@
 /** Reads places and lengths from requests. */
-import { fixedText } from '../../resp/number-text.js';
+import { fixedText } from '../../protocol/resp/number-text.js';
 import { NOT_A_FLOAT, parseDouble } from '../arguments/double.js';
 import { keyword } from '../arguments/words.js';
 import { fail } from '../command-error.js';

@@ -1,7 +1,7 @@
 /** Commands on single places. They are members of a sorted set, with their geohashes as scores. */
-import { type Member, SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
-import { fixedText, withoutZeros } from '../../resp/number-text.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { type Member, SORTED_SET, type SortedSet } from '../../datatypes/sorted-set.js';
+import { fixedText, withoutZeros } from '../../protocol/resp/number-text.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';

@@ -1,5 +1,5 @@
 /** Reads what the commands search for. Redis looks at the key first, and at the options one after the other. */
-import type { SortedSet } from '../../collections/sorted-set.js';
+import type { SortedSet } from '../../datatypes/sorted-set.js';
 import { parseDouble } from '../arguments/double.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';

@@ -1,5 +1,5 @@
 /** Finds the members of a sorted set that are around a place. */
-import type { Member, SortedSet } from '../../collections/sorted-set.js';
+import type { Member, SortedSet } from '../../datatypes/sorted-set.js';
 import { distanceBetween, distanceOfLatitudes } from './distances.js';
 import { type Position, positionOf, scoresOf } from './geohash.js';
 import { isInside } from './polygon.js';

@@ -1,7 +1,8 @@
 /** Commands that find places around another. */
-import type { KeySpec } from '../../catalogue/described-command.js';
-import { SORTED_SET } from '../../collections/sorted-set.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+
+import { SORTED_SET } from '../../datatypes/sorted-set.js';
+import type { KeySpec } from '../../protocol/catalog/described-command.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { checkKeys } from '../arguments/key-argument.js';
 import type { CommandRow, Handler } from '../command.js';
 import { CommandError, caught } from '../command-error.js';

@@ -1,6 +1,6 @@
 /** Fields that expire, as in Redis 7.4. */
-import type { KeyCall } from '../../collections/key-type.js';
-import { HASH, type Keyed } from '../../collections/keyed.js';
+import type { KeyCall } from '../../datatypes/key-type.js';
+import { HASH, type Keyed } from '../../datatypes/keyed.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { NOT_AN_INTEGER } from '../command-error.js';

@@ -1,7 +1,7 @@
 /** Commands that read, write or delete several fields and say when these expire: `HGETEX`, `HSETEX`, `HGETDEL`. */
-import { HASH, type Keyed } from '../../collections/keyed.js';
-import { replyFault } from '../../collections/reply-fault.js';
-import { eachOf } from '../../collections/work.js';
+import { HASH, type Keyed } from '../../datatypes/keyed.js';
+import { replyFault } from '../../datatypes/reply-fault.js';
+import { eachOf } from '../../datatypes/work.js';
 import { INT32_MAX, keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { SYNTAX_ERROR, wrongArity } from '../command-error.js';

@@ -1,5 +1,5 @@
 /** `HINCRBY` and `HINCRBYFLOAT`. The field keeps its expiry. */
-import { binaryText, bytesOfText } from '../../../cluster/short-bytes.js';
+import { binaryText, bytesOfText } from '../../../cluster/bytes/short-bytes.js';
 import {
   type Decimal,
   decimalText,
@@ -7,8 +7,8 @@ import {
   parseDecimal,
   parseInteger,
   unitsAt,
-} from '../../../cluster/version/decimal.js';
-import { HASH } from '../../collections/keyed.js';
+} from '../../../cluster/versioning/decimal.js';
+import { HASH } from '../../datatypes/keyed.js';
 import type { CommandRow } from '../command.js';
 import { NOT_AN_INTEGER } from '../command-error.js';
 import { onKey } from '../on-key.js';

@@ -1,12 +1,12 @@
 /** Commands that read and write fields of a hash. */
 
-import { binaryText } from '../../../cluster/short-bytes.js';
-import { elementScan, isPacked } from '../../collections/element-scan.js';
-import type { KeyFunction } from '../../collections/key-type.js';
-import { HASH, type Keyed } from '../../collections/keyed.js';
-import { replyFault } from '../../collections/reply-fault.js';
-import { eachOf, inSteps } from '../../collections/work.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { binaryText } from '../../../cluster/bytes/short-bytes.js';
+import { elementScan, isPacked } from '../../datatypes/element-scan.js';
+import type { KeyFunction } from '../../datatypes/key-type.js';
+import { HASH, type Keyed } from '../../datatypes/keyed.js';
+import { replyFault } from '../../datatypes/reply-fault.js';
+import { eachOf, inSteps } from '../../datatypes/work.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import type { CommandRow } from '../command.js';
 import { wrongArity } from '../command-error.js';
 import { onKey } from '../on-key.js';

@@ -1,7 +1,7 @@
-import { HASH } from '../../collections/keyed.js';
-import { drawn } from '../../collections/lots.js';
-import { replyFault } from '../../collections/reply-fault.js';
-import { eachOf } from '../../collections/work.js';
+import { HASH } from '../../datatypes/keyed.js';
+import { drawn } from '../../datatypes/lots.js';
+import { replyFault } from '../../datatypes/reply-fault.js';
+import { eachOf } from '../../datatypes/work.js';
 import { readDraw } from '../arguments/draw-arguments.js';
 import type { CommandRow } from '../command.js';
 import { onParsed } from '../parsed-row.js';

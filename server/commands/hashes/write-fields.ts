@@ -1,6 +1,6 @@
 /** Fields and values in replies. */
-import type { Keyed } from '../../collections/keyed.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import type { Keyed } from '../../datatypes/keyed.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 
 export function writeField(out: ReplyBuffer, field: string): void {
   out.bulkBinary(field);

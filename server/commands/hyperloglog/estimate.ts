@@ -2,7 +2,7 @@
  * How many elements the registers of a HyperLogLog have seen, by the estimator of Otmar Ertl: "New cardinality estimation algorithms for
  * HyperLogLog sketches" (2017), as Redis computes it. Each step has its order, because numbers are rounded.
  */
-import { REGISTERS } from './registers.js';
+import { REGISTERS } from '../../datatypes/hyperloglog/registers.js';
 
 /** Registers hold up to one more. */
 const RANK_MAX = 50;

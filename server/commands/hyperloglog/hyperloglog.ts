@@ -2,9 +2,9 @@
 
 import type { Address } from '../../../cluster/ring/address.js';
 import { WRONG_TYPE } from '../../../cluster/updates/held.js';
-import type { ObjectBytes } from '../../../cluster/version/codec.js';
-import { STRING } from '../../collections/key-type.js';
-import type { Server } from '../../server.js';
+import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
+import { REGISTERS } from '../../datatypes/hyperloglog/registers.js';
+import { STRING } from '../../datatypes/key-type.js';
 import { checkKeys, keysAt } from '../arguments/key-argument.js';
 import type { CommandRow, Handler } from '../command.js';
 import { fail } from '../command-error.js';
@@ -14,8 +14,8 @@ import { opened, readRow } from '../key-access.js';
 import { onKey } from '../on-key.js';
 import { runAtomically } from '../program.js';
 import { encoded } from '../reply.js';
+import type { Server } from '../server.js';
 import { estimatedCount } from './estimate.js';
-import { REGISTERS } from './registers.js';
 import { Sketch } from './sketch.js';
 
 /** Undefined: the key is missing. A string is the text of an error. */

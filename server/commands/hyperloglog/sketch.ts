@@ -8,10 +8,11 @@
  *
  * If the highest bit of the count is set, it has to be computed anew.
  */
+
+import { DENSE_BYTES, packDense, raiseDense, unpackDense } from '../../datatypes/hyperloglog/registers.js';
+import { NOTHING_SEEN, raisedSparse, unpackSparse } from '../../datatypes/hyperloglog/sparse-runs.js';
 import { placeOf } from './element-hash.js';
 import { estimatedCount } from './estimate.js';
-import { DENSE_BYTES, packDense, raiseDense, unpackDense } from './registers.js';
-import { NOTHING_SEEN, raisedSparse, unpackSparse } from './sparse-runs.js';
 
 const MAGIC = Buffer.from('HYLL');
 const FORM_AT = 4;

@@ -1,8 +1,8 @@
 /** The section `healing`: what waits for repair, what was repaired, and how fast background work may run. */
 import type { GovernorFigures } from '../../../cluster/background/foreground-governor.js';
 import type { Counters } from '../../../cluster/counters.js';
-import type { TransferFigures } from '../../../cluster/transfer/transfer.js';
-import type { Server } from '../../server.js';
+import type { TransferFigures } from '../../../cluster/repair/rebalance/transfer.js';
+import type { Server } from '../server.js';
 import type { InfoField, InfoSection } from './info-section.js';
 
 /** Counters with these names are about healing. All others are about coordination. */

@@ -1,8 +1,8 @@
 /** The sections of `INFO` about what was counted and measured. */
-import { COMMAND_PREFIX } from '../../observe/latency-book.js';
-import type { LatencySummary } from '../../observe/recording.js';
-import type { Server } from '../../server.js';
+import { COMMAND_PREFIX } from '../../monitoring/node/latency-book.js';
+import type { LatencySummary } from '../../monitoring/node/recording.js';
 import { strictFields } from '../dynamo/dynamo-strict.js';
+import type { Server } from '../server.js';
 import { counterFields } from './info-healing.js';
 import type { InfoField, InfoSection } from './info-section.js';
 

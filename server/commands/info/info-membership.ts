@@ -1,9 +1,9 @@
 /** The sections about members and moving partitions, as far as this node knows. */
 import { createHash } from 'node:crypto';
 import type { Ring } from '../../../cluster/ring/ring.js';
-import type { Server } from '../../server.js';
 import { elasticOf } from '../cluster/elastic.js';
 import { mapOf } from '../cluster/shown-map.js';
+import type { Server } from '../server.js';
 import { type HoldingCounts, holdingCounts } from './holding-counts.js';
 import type { InfoField, InfoSection } from './info-section.js';
 

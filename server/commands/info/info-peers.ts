@@ -1,4 +1,4 @@
-import type { Server } from '../../server.js';
+import type { Server } from '../server.js';
 import type { InfoField, InfoSection } from './info-section.js';
 
 const MS_PER_S = 1000;

@@ -1,10 +1,10 @@
 /** The sections of `INFO` about this process; the names of the fields are Redis's, which tools look for. */
 import { release, type } from 'node:os';
 import type { Partition } from '../../../cluster/ring/slots.js';
-import { replicaFields } from '../../follow/link-state.js';
-import type { Server } from '../../server.js';
-import { versionText } from '../../version.js';
+import { replicaFields } from '../../migration/from-redis/link-state.js';
+import { versionText } from '../../protocol/product-version.js';
 import { announcedMode } from '../announced-mode.js';
+import type { Server } from '../server.js';
 import type { InfoField, InfoSection } from './info-section.js';
 import { usageSections } from './info-usage.js';
 

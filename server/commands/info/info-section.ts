@@ -1,4 +1,4 @@
-import type { Server } from '../../server.js';
+import type { Server } from '../server.js';
 
 /** One line of `INFO`: `name:value`. */
 export type InfoField = readonly [name: string, value: string | number];

@@ -1,7 +1,8 @@
 /** The section `tls`: what is encrypted, with which certificates, and how many handshakes failed. */
-import type { Server } from '../../server.js';
-import type { CertificateFigures } from '../../tls/credentials.js';
-import { daysLeft } from '../../tls/expiry-watch.js';
+
+import type { CertificateFigures } from '../../net/tls/credentials.js';
+import { daysLeft } from '../../net/tls/expiry-watch.js';
+import type { Server } from '../server.js';
 import type { InfoField, InfoSection } from './info-section.js';
 
 const MS_PER_S = 1000;

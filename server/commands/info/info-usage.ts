@@ -4,9 +4,9 @@
  */
 
 import { freemem, totalmem } from 'node:os';
-import { isOfNodes } from '../../events/wanted-events.js';
-import type { Server } from '../../server.js';
+import { isOfNodes } from '../../notifications/keyspace-events/wanted-events.js';
 import { functionsOf } from '../scripting/run-script.js';
+import type { Server } from '../server.js';
 import { humanBytes, type InfoField, type InfoSection } from './info-section.js';
 
 const PERCENT = 100;

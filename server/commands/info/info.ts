@@ -1,6 +1,6 @@
-import type { Server } from '../../server.js';
 import type { Call, CommandRow } from '../command.js';
 import { respond, verbatim } from '../reply.js';
+import type { Server } from '../server.js';
 import { healingSection } from './info-healing.js';
 import { measuredSections } from './info-measured.js';
 import { memberSections } from './info-membership.js';

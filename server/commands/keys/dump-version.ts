@@ -2,16 +2,16 @@
 
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import { decodeObject, type ObjectBytes } from '../../../cluster/version/codec.js';
-import { foldSiblings } from '../../../cluster/version/folded.js';
-import { isLive, type Sibling } from '../../../cluster/version/object.js';
-import { decodeVersioned } from '../../collections/dumped-key.js';
-import { versionedValue } from '../../rdb/stored-value.js';
-import type { Server } from '../../server.js';
+import { decodeObject, type ObjectBytes } from '../../../cluster/versioning/codec.js';
+import { foldSiblings } from '../../../cluster/versioning/folded.js';
+import { isLive, type Sibling } from '../../../cluster/versioning/object.js';
+import { decodeVersioned } from '../../datatypes/dumped-key.js';
+import { versionedValue } from '../../datatypes/rdb/stored-value.js';
 import type { Call } from '../command.js';
 import { readLarge, readWhole } from '../key-access.js';
 import type { Steps } from '../program.js';
 import type { Reply } from '../reply.js';
+import type { Server } from '../server.js';
 import { expiryOfKey, keepsSiblings, readable } from '../shown-sibling.js';
 import { shownOf } from './object.js';
 

@@ -1,7 +1,7 @@
 /** How Redis 7.0 would keep a value in memory. Here collections are all kept alike. */
-import { type Collection, decodeCollection } from '../../../cluster/version/collection.js';
+import { type Collection, decodeCollection } from '../../../cluster/versioning/collection.js';
 import { type ForeignValues, numberGiven } from '../../config/redis-options.js';
-import type { StoredValue } from '../../rdb/stored-value.js';
+import type { StoredValue } from '../../datatypes/rdb/stored-value.js';
 import { parseInt64 } from '../arguments/words.js';
 
 /** Redis stores longer strings separately from their header. */

@@ -3,13 +3,13 @@
 import type { Keys, ModifyDone } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { Server } from '../../server.js';
 import { checkKeys, keyAt } from '../arguments/key-argument.js';
 import type { CommandRow, Handler } from '../command.js';
 import { respondWith } from '../errors.js';
 import { Gather } from '../gather.js';
 import { DELETE } from '../key-access.js';
 import { simple } from '../reply.js';
+import type { Server } from '../server.js';
 import { shownType } from '../shown-sibling.js';
 import { oneIfApplied, updateKey } from '../single-key.js';
 

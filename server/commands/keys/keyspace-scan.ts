@@ -6,10 +6,9 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Failure } from '../../../cluster/failure.js';
 import { type Partition, partitionOf, SLOT_COUNT, type Slot, slotOf } from '../../../cluster/ring/slots.js';
-import { cursorOf, FIRST_PLACE, placeOf, type ScanPlace } from '../../../cluster/scan/place.js';
-import type { ClientConnection } from '../../net/connection.js';
-import type { ReplySlot } from '../../net/reply-line.js';
-import type { Server } from '../../server.js';
+import { cursorOf, FIRST_PLACE, placeOf, type ScanPlace } from '../../../cluster/services/scan/place.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
+import type { ReplySlot } from '../../net/connection/reply-line.js';
 import { filterOf, INVALID_CURSOR, parseCursor, parseScanOptions } from '../arguments/scan-arguments.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
@@ -17,6 +16,7 @@ import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { refusesFailure } from '../errors.js';
 import { binary, respond } from '../reply.js';
 import { isToldOfNode, isToldOfNodeBy } from '../scan-scope.js';
+import type { Server } from '../server.js';
 import { shownType } from '../shown-sibling.js';
 
 /** Most keys in one reply of `SCAN`, whatever COUNT says. */

@@ -1,11 +1,10 @@
 /** `MIGRATE`: sends keys to another server by `RESTORE`, and deletes those that it has taken and nobody has changed since. */
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import { siblingCount } from '../../../cluster/version/encoded.js';
-import type { KeySpec } from '../../catalogue/described-command.js';
-import { InFlight } from '../../dump-files/in-flight.js';
-import { type ExpiringFields, expiryCommands } from '../../leave/read-value.js';
-import type { Server } from '../../server.js';
+import { siblingCount } from '../../../cluster/versioning/encoded.js';
+import { InFlight } from '../../client/in-flight.js';
+import { type ExpiringFields, expiryCommands } from '../../migration/to-redis/read-value.js';
+import type { KeySpec } from '../../protocol/catalog/described-command.js';
 import { checkKeys } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { askingBy, beginAlone } from '../behind-others.js';
@@ -16,6 +15,7 @@ import { DELETE, readRows, update } from '../key-access.js';
 import { hasNewElements, isThere, type KeyMark, markKey, stateOf } from '../key-state.js';
 import { runAtomically, runProgram, type Steps } from '../program.js';
 import { OK, type Reply, simple } from '../reply.js';
+import type { Server } from '../server.js';
 import { expiryOfKey, keepsSiblings, readable } from '../shown-sibling.js';
 import { MigrationFault, type OtherAddress, OtherServer } from './other-server.js';
 import { readDumped } from './read-dumped.js';

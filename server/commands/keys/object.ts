@@ -2,13 +2,12 @@
 
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { ObjectBytes } from '../../../cluster/version/codec.js';
-import { highestCounter, newestKind, siblingValue, storedValue } from '../../../cluster/version/encoded.js';
-import { LARGE } from '../../../cluster/version/kinds.js';
-import { countsUses } from '../../admission/eviction.js';
-import { decodeSample, SAMPLE } from '../../collections/sample.js';
-import type { StoredValue } from '../../rdb/stored-value.js';
-import type { Server } from '../../server.js';
+import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
+import { highestCounter, newestKind, siblingValue, storedValue } from '../../../cluster/versioning/encoded.js';
+import { LARGE } from '../../../cluster/versioning/kinds.js';
+import type { StoredValue } from '../../datatypes/rdb/stored-value.js';
+import { decodeSample, SAMPLE } from '../../datatypes/sample.js';
+import { countsUses } from '../../net/admission/eviction.js';
 import { keyAt } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
@@ -16,6 +15,7 @@ import { fail } from '../command-error.js';
 import { inspect, readRow, readWhole } from '../key-access.js';
 import { runDirectly, type Steps } from '../program.js';
 import type { Reply } from '../reply.js';
+import type { Server } from '../server.js';
 import { isCollection, readable, shownAt } from '../shown-sibling.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { encodingOf } from './encoding.js';

@@ -1,8 +1,8 @@
 /** The server that `MIGRATE` sends keys to. It is given up when nothing has gone to or fro for some time while an answer is due. */
 import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
-import { NodeClient, type NodeReply } from '../../dump-files/node-client.js';
-import type { TransportSecurity } from '../../tls/transport-security.js';
+import { NodeClient, type NodeReply } from '../../client/node-client.js';
+import type { TransportSecurity } from '../../net/tls/transport-security.js';
 
 const NOT_REACHED = 'IOERR error or timeout writing to target instance';
 const SILENT = 'IOERR error or timeout reading to target instance';

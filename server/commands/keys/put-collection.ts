@@ -1,11 +1,11 @@
+import { inParts } from '../../../cluster/bytes/in-parts.js';
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
-import { inParts } from '../../../cluster/in-parts.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { CollectionType } from '../../../cluster/version/collection.js';
-import { type Element, encodeCollection } from '../../../cluster/version/collection.js';
-import { namedFunction } from '../../collections/key-function.js';
-import { writeWhole } from '../../collections/whole.js';
+import type { CollectionType } from '../../../cluster/versioning/collection.js';
+import { type Element, encodeCollection } from '../../../cluster/versioning/collection.js';
+import { namedFunction } from '../../datatypes/key-function.js';
+import { writeWhole } from '../../datatypes/whole.js';
 import { callNow, integerIn } from '../function-call.js';
 
 const WRITE_WHOLE = namedFunction('restore', writeWhole);

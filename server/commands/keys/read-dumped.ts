@@ -2,12 +2,12 @@
 
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { ObjectBytes } from '../../../cluster/version/codec.js';
-import { DUMPED, type DumpedKey, decodeDumped } from '../../collections/dumped-key.js';
-import { dumpedValue, expiringFields } from '../../rdb/stored-value.js';
-import type { Server } from '../../server.js';
+import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
+import { DUMPED, type DumpedKey, decodeDumped } from '../../datatypes/dumped-key.js';
+import { dumpedValue, expiringFields } from '../../datatypes/rdb/stored-value.js';
 import { readLarge } from '../key-access.js';
 import type { Steps } from '../program.js';
+import type { Server } from '../server.js';
 import { shownOf } from './object.js';
 
 /** The leader of a large collection makes its payload. `object` is as from `readRow`; the payload stays valid. */

@@ -2,10 +2,9 @@
 
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import { decodeObject } from '../../../cluster/version/codec.js';
-import { foldSiblings } from '../../../cluster/version/folded.js';
-import { isLive } from '../../../cluster/version/object.js';
-import type { Server } from '../../server.js';
+import { decodeObject } from '../../../cluster/versioning/codec.js';
+import { foldSiblings } from '../../../cluster/versioning/folded.js';
+import { isLive } from '../../../cluster/versioning/object.js';
 import { storedDatabaseOf } from '../arguments/database-argument.js';
 import { keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
@@ -14,6 +13,7 @@ import { fail, NO_SUCH_KEY, SYNTAX_ERROR } from '../command-error.js';
 import { DELETE, putString, readRow, update } from '../key-access.js';
 import { runAtomically, type Steps } from '../program.js';
 import { OK, type Reply } from '../reply.js';
+import type { Server } from '../server.js';
 import { isShown, keepsSiblings } from '../shown-sibling.js';
 import { contextOfPlainPut, NOTHING_SEEN, setIfAbsent } from '../strings/put-string.js';
 import { copyCollection } from './put-collection.js';

@@ -1,8 +1,8 @@
 /** The order of `SORT`. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import { sorted } from '../../collections/sorted.js';
-import { ITEMS_A_STEP, mapped } from '../../collections/work.js';
+import { sorted } from '../../datatypes/sorted.js';
+import { ITEMS_A_STEP, mapped } from '../../datatypes/work.js';
 import { parseDouble } from '../arguments/double.js';
 
 const BLANKS = /^[ \t-\r]+/;

@@ -1,18 +1,19 @@
 /** The patterns of `SORT`: which key, or field of a hash, belongs to an element. */
+
+import { binaryText } from '../../../cluster/bytes/short-bytes.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import { binaryText } from '../../../cluster/short-bytes.js';
-import type { ObjectBytes } from '../../../cluster/version/codec.js';
-import { newestKind } from '../../../cluster/version/encoded.js';
-import { LARGE } from '../../../cluster/version/kinds.js';
-import { STRING } from '../../collections/key-type.js';
-import { HASH } from '../../collections/keyed.js';
-import type { Server } from '../../server.js';
+import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
+import { newestKind } from '../../../cluster/versioning/encoded.js';
+import { LARGE } from '../../../cluster/versioning/kinds.js';
+import { STRING } from '../../datatypes/key-type.js';
+import { HASH } from '../../datatypes/keyed.js';
 import { CommandError } from '../command-error.js';
 import { bulkIn, callAll, functionOf, isEmptyReply, SHARED_READ } from '../function-call.js';
 import { hashCommands } from '../hashes/hashes.js';
 import { opened, readRows } from '../key-access.js';
 import type { Steps } from '../program.js';
+import type { Server } from '../server.js';
 
 /** What stands before and behind the `*`, and perhaps a field. */
 interface Pattern {

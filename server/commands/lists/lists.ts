@@ -1,8 +1,8 @@
 /** Commands that read a list, or change it anywhere. */
 
-import { hasSameBytes } from '../../../cluster/short-bytes.js';
-import { LIST } from '../../collections/list.js';
-import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
+import { hasSameBytes } from '../../../cluster/bytes/short-bytes.js';
+import { LIST } from '../../datatypes/list.js';
+import { eachOf, ITEMS_A_STEP } from '../../datatypes/work.js';
 import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';

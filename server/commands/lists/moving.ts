@@ -1,8 +1,8 @@
 /** `LMOVE`, `RPOPLPUSH`, and the same for those who wait: one step, whatever others do with the two lists meanwhile. */
 import type { Keys } from '../../../cluster/executor/keys.js';
-import { namedFunction } from '../../collections/key-function.js';
-import type { KeyFunction } from '../../collections/key-type.js';
-import { LIST, type List } from '../../collections/list.js';
+import { namedFunction } from '../../datatypes/key-function.js';
+import type { KeyFunction } from '../../datatypes/key-type.js';
+import { LIST, type List } from '../../datatypes/list.js';
 import { checkKey } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import { type Attempt, attemptOnce, ignoreIfWaiting } from '../attempt.js';

@@ -1,9 +1,9 @@
 /** `LPOS`. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import type { KeyCall } from '../../collections/key-type.js';
-import { LIST, type List } from '../../collections/list.js';
-import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
+import type { KeyCall } from '../../datatypes/key-type.js';
+import { LIST, type List } from '../../datatypes/list.js';
+import { eachOf, ITEMS_A_STEP } from '../../datatypes/work.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { fail, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';

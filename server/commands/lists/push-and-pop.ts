@@ -1,8 +1,8 @@
 /** Commands at the ends of a list. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import type { KeyCall } from '../../collections/key-type.js';
-import { LIST, type List } from '../../collections/list.js';
+import type { KeyCall } from '../../datatypes/key-type.js';
+import { LIST, type List } from '../../datatypes/list.js';
 import { parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { wrongArity } from '../command-error.js';

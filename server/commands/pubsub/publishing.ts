@@ -1,8 +1,8 @@
-import type { ChannelKind } from '../../../cluster/messages/topics.js';
-import type { Outgoing } from '../../net/transaction.js';
-import type { Server } from '../../server.js';
+import type { ChannelKind } from '../../../cluster/services/pubsub/topics.js';
+import type { Outgoing } from '../../net/connection/transaction.js';
 import type { CommandRow, Handler } from '../command.js';
 import { respond } from '../reply.js';
+import type { Server } from '../server.js';
 
 const NOTHING = Buffer.alloc(0);
 

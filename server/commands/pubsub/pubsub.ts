@@ -1,7 +1,7 @@
 /** `PUBSUB`: who listens to what, in the whole cluster; at this node for clients that ask every node and add up. */
-import type { ChannelKind, TopicKind } from '../../../cluster/messages/topics.js';
-import { compileExactGlob } from '../../catalogue/glob.js';
-import { isOfNodes } from '../../events/wanted-events.js';
+import type { ChannelKind, TopicKind } from '../../../cluster/services/pubsub/topics.js';
+import { isOfNodes } from '../../notifications/keyspace-events/wanted-events.js';
+import { compileExactGlob } from '../../protocol/catalog/glob.js';
 import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
 import { fail } from '../command-error.js';
 import { binary, respond } from '../reply.js';

@@ -1,6 +1,6 @@
-import type { TopicKind } from '../../../cluster/messages/topics.js';
-import type { ReplySlot } from '../../net/reply-line.js';
-import type { Subscriptions } from '../../subscriptions/subscriptions.js';
+import type { TopicKind } from '../../../cluster/services/pubsub/topics.js';
+import type { ReplySlot } from '../../net/connection/reply-line.js';
+import type { Subscriptions } from '../../notifications/pubsub/subscriptions.js';
 import { type CommandRow, type Handler, refuse } from '../command.js';
 
 /** What the reply to a command says for each name. */

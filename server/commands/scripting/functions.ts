@@ -1,16 +1,16 @@
 /** `FCALL` and `FUNCTION`. Libraries are data: all nodes share them and keep them. */
 
-import { TEXT_BYTES_MAX } from '../../../cluster/shared-texts/limits.js';
-import type { TextChanges } from '../../../cluster/shared-texts/shared-texts.js';
-import { compileGlob } from '../../catalogue/glob.js';
-import type { ReplySlot } from '../../net/reply-line.js';
-import { dumpLibraries, restoredLibraries } from '../../rdb/library-payload.js';
+import { TEXT_BYTES_MAX } from '../../../cluster/replicated-config/limits.js';
+import type { TextChanges } from '../../../cluster/replicated-config/shared-texts.js';
+import { dumpLibraries, restoredLibraries } from '../../datatypes/rdb/library-payload.js';
+import type { ReplySlot } from '../../net/connection/reply-line.js';
+import { compileGlob } from '../../protocol/catalog/glob.js';
 import { type FunctionIndex, indexOf, type KnownLibrary } from '../../scripting/function-index.js';
 import { libraryHeading } from '../../scripting/headings.js';
-import type { Server } from '../../server.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from '../command.js';
 import { refusesFailure } from '../errors.js';
+import type { Server } from '../server.js';
 import { HELP_ROW, subcommandFault } from '../subcommand-help.js';
 import { functionBook, functionsOf, keyCount, killLong, longFunction, runScript } from './run-script.js';
 import { READ_KEYS, SCRIPT_KEYS, UNTOLD } from './script-keys.js';

@@ -1,16 +1,16 @@
 /** HOT PATH. The leader's side of forwarded scripts. The origin publishes their messages and counts their commands. */
 
+import { type FieldReader, FieldWriter, readEach, readFields } from '../../../cluster/bytes/byte-fields.js';
 import type { RunWithin } from '../../../cluster/executor/keys.js';
 import { toRead, type WantedKey } from '../../../cluster/executor/locked-key.js';
 import { RECEIPT_REPLY_BYTES_MAX } from '../../../cluster/quorum/batches/limits.js';
 import type { ReceivedProgram } from '../../../cluster/routing/serve-programs.js';
-import { type FieldReader, FieldWriter, readEach, readFields } from '../../../cluster/wire/byte-fields.js';
-import type { ClientConnection } from '../../net/connection.js';
-import type { ClientListener } from '../../net/listener.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
+import type { ClientListener } from '../../net/connection/listener.js';
 import { scriptHeading } from '../../scripting/headings.js';
 import { sha1 } from '../../scripting/host-functions.js';
 import type { AskedScript, Script } from '../../scripting/script-host.js';
-import type { Server } from '../../server.js';
+import type { Server } from '../server.js';
 import { functionsOf } from './run-script.js';
 import { ScriptForwarding } from './script-forwarding.js';
 import { MESSAGES, ScriptExecution } from './script-operation.js';

@@ -4,10 +4,10 @@ import type { Failure } from '../../../cluster/failure.js';
 import { FunctionBook, type FunctionIndex } from '../../scripting/function-index.js';
 import type { LongScripts } from '../../scripting/long-script.js';
 import type { AskedScript, Script } from '../../scripting/script-host.js';
-import type { Server } from '../../server.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
 import { sendAll } from '../pubsub/publishing.js';
+import type { Server } from '../server.js';
 import { engine, runner, ScriptOperation } from './script-operation.js';
 
 const FIRST_KEY = 3;

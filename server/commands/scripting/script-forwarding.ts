@@ -3,11 +3,11 @@
  * `cluster/wire/PROTOCOL.md` specifies the bytes.
  */
 
+import { FieldWriter } from '../../../cluster/bytes/byte-fields.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
-import { FieldWriter } from '../../../cluster/wire/byte-fields.js';
-import type { ClientConnection } from '../../net/connection.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
 import type { AskedScript } from '../../scripting/script-host.js';
-import type { Server } from '../../server.js';
+import type { Server } from '../server.js';
 
 /** Of a request with the script's text, so that a full group fits into a frame. */
 const REQUEST_BYTES_MAX = 120 * 1024;

@@ -1,27 +1,27 @@
 /** A script as an operation on several keys: which keys it is expected to need, how it runs on them, and what it has answered and published. */
 
+import { type FieldReader, readFields } from '../../../cluster/bytes/byte-fields.js';
+import { BYTES, enumOf, fieldsOf, listOf, TEXT } from '../../../cluster/bytes/codecs.js';
+import { binaryText, bytesOfText } from '../../../cluster/bytes/short-bytes.js';
 import type { PortableProgram } from '../../../cluster/executor/jobs.js';
 import type { Keys, RunWithin } from '../../../cluster/executor/keys.js';
 import { toRead, type WantedKey } from '../../../cluster/executor/locked-key.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
-import { binaryText, bytesOfText } from '../../../cluster/short-bytes.js';
-import { type FieldReader, readFields } from '../../../cluster/wire/byte-fields.js';
-import { BYTES, enumOf, fieldsOf, listOf, TEXT } from '../../../cluster/wire/codecs.js';
-import type { Command } from '../../catalogue/command-table.js';
-import type { ClientConnection } from '../../net/connection.js';
-import type { Outgoing } from '../../net/transaction.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
-import { ScriptCalls, type ScriptRights } from '../../scripting/script-calls.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
+import type { Outgoing } from '../../net/connection/transaction.js';
+import type { Command } from '../../protocol/catalog/command-table.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { ScriptEngine } from '../../scripting/script-engine.js';
 import { type AskedScript, nameOf } from '../../scripting/script-host.js';
-import { ScriptRecord } from '../../scripting/script-record.js';
 import { ScriptRunner } from '../../scripting/script-runner.js';
 import { type Expected, UsualKeys } from '../../scripting/usual-keys.js';
-import type { Server } from '../../server.js';
 import { failureText } from '../errors.js';
+import type { Server } from '../server.js';
+import { ScriptCalls, type ScriptRights } from './script-calls.js';
 import { ScriptForwarding } from './script-forwarding.js';
+import { ScriptRecord } from './script-record.js';
 
 const TOO_OLD = 'ERR a script may use 10,000 keys, and needs all nodes of the cluster to run this version';
 

@@ -1,6 +1,6 @@
 /** `EVAL` and its kin, and `SCRIPT`. A script is one step, as a transaction is. */
 
-import { binaryText } from '../../../cluster/short-bytes.js';
+import { binaryText } from '../../../cluster/bytes/short-bytes.js';
 import { scriptHeading } from '../../scripting/headings.js';
 import { sha1 } from '../../scripting/host-functions.js';
 import type { Script } from '../../scripting/script-host.js';

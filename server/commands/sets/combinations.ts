@@ -3,7 +3,7 @@
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import { type MemberSet, SET } from '../../collections/member-set.js';
+import { type MemberSet, SET } from '../../datatypes/member-set.js';
 import { keysAt } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { Call, CommandRow, Handler } from '../command.js';

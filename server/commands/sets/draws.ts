@@ -1,10 +1,10 @@
 /** `SPOP` and `SRANDMEMBER`: members by chance. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import { drawn } from '../../collections/lots.js';
-import { type MemberSet, SET } from '../../collections/member-set.js';
-import { replyFault } from '../../collections/reply-fault.js';
-import { eachOf } from '../../collections/work.js';
+import { drawn } from '../../datatypes/lots.js';
+import { type MemberSet, SET } from '../../datatypes/member-set.js';
+import { replyFault } from '../../datatypes/reply-fault.js';
+import { eachOf } from '../../datatypes/work.js';
 import { readDraw } from '../arguments/draw-arguments.js';
 import { readPopCount } from '../arguments/multiple-pop.js';
 import type { CommandRow } from '../command.js';

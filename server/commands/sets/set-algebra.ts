@@ -1,8 +1,8 @@
 /** What several sets have in common, together, and apart. The results are in the order of Redis, as far as it has one. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import { inOrder, type MemberSet } from '../../collections/member-set.js';
-import { ITEMS_A_STEP } from '../../collections/work.js';
+import { inOrder, type MemberSet } from '../../datatypes/member-set.js';
+import { ITEMS_A_STEP } from '../../datatypes/work.js';
 
 /** So many long sets of a union are asked whether they have a member. */
 const LONG_SOURCES_MAX = 8;

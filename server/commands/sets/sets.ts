@@ -1,7 +1,7 @@
 /** Commands of one set. */
-import { elementScan } from '../../collections/element-scan.js';
-import { type MemberSet, SET } from '../../collections/member-set.js';
-import { eachOf } from '../../collections/work.js';
+import { elementScan } from '../../datatypes/element-scan.js';
+import { type MemberSet, SET } from '../../datatypes/member-set.js';
+import { eachOf } from '../../datatypes/work.js';
 import type { CommandRow } from '../command.js';
 import { onKey } from '../on-key.js';
 

@@ -3,11 +3,11 @@
 import type { DataType } from '../../../cluster/collections/data-type.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { MemberSet } from '../../collections/member-set.js';
-import type { SortedSet } from '../../collections/sorted-set.js';
-import type { Server } from '../../server.js';
+import type { MemberSet } from '../../datatypes/member-set.js';
+import type { SortedSet } from '../../datatypes/sorted-set.js';
 import { readCollection } from '../key-access.js';
 import type { Steps } from '../program.js';
+import type { Server } from '../server.js';
 
 /** For more members, the other sets are read whole. */
 const ASKED_MAX = 5_000;

@@ -1,6 +1,6 @@
 import type { Work } from '../../../cluster/collections/key-command.js';
-import { eachOf } from '../../collections/work.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { eachOf } from '../../datatypes/work.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 
 /** Writes members as a set, or as an array. */
 export function* writeMembers(

@@ -1,8 +1,8 @@
 /** Commands that give members their scores, or remove them by name. */
 
-import { textOf } from '../../../cluster/short-bytes.js';
-import { type Member, SORTED_SET } from '../../collections/sorted-set.js';
-import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
+import { textOf } from '../../../cluster/bytes/short-bytes.js';
+import { type Member, SORTED_SET } from '../../datatypes/sorted-set.js';
+import { eachOf, ITEMS_A_STEP } from '../../datatypes/work.js';
 import { NOT_A_FLOAT, parseDouble } from '../arguments/double.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';

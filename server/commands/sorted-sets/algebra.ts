@@ -1,8 +1,8 @@
 /** What several sets have in common, together, and apart, with the scores that follow from theirs. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import type { Member } from '../../collections/sorted-set.js';
-import { eachOf, ITEMS_A_STEP } from '../../collections/work.js';
+import type { Member } from '../../datatypes/sorted-set.js';
+import { eachOf, ITEMS_A_STEP } from '../../datatypes/work.js';
 
 /** So many long sources of a union are asked for the score of a member. */
 const LONG_SOURCES_MAX = 8;

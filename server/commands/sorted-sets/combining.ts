@@ -1,10 +1,10 @@
 /** Commands that combine several sorted sets, or plain sets. Each is one step. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import type { KeySpec } from '../../catalogue/described-command.js';
-import { type MemberSet, SET } from '../../collections/member-set.js';
-import { sorted } from '../../collections/sorted.js';
-import { inOrderOfScores, type Member, SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
+import { type MemberSet, SET } from '../../datatypes/member-set.js';
+import { sorted } from '../../datatypes/sorted.js';
+import { inOrderOfScores, type Member, SORTED_SET, type SortedSet } from '../../datatypes/sorted-set.js';
+import type { KeySpec } from '../../protocol/catalog/described-command.js';
 import { parseDouble } from '../arguments/double.js';
 import { checkKeys, keyAt, keysAt } from '../arguments/key-argument.js';
 import { integerOf, keyword, parseInt64 } from '../arguments/words.js';

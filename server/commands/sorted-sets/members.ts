@@ -1,8 +1,8 @@
 /** Commands that look at single members of a sorted set. */
-import { elementScan, isPacked } from '../../collections/element-scan.js';
-import { SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
-import { doubleText } from '../../resp/number-text.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { elementScan, isPacked } from '../../datatypes/element-scan.js';
+import { SORTED_SET, type SortedSet } from '../../datatypes/sorted-set.js';
+import { doubleText } from '../../protocol/resp/number-text.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { SYNTAX_ERROR, wrongArity } from '../command-error.js';

@@ -1,6 +1,6 @@
 /** `ZMPOP`, `BZPOPMIN`, `BZPOPMAX` and `BZMPOP`: members of the first of several sorted sets that has some. It is one step. */
 
-import { namedFunction } from '../../collections/key-function.js';
+import { namedFunction } from '../../datatypes/key-function.js';
 import type { CommandRow } from '../command.js';
 import { type FunctionCall, functionOf } from '../function-call.js';
 import { popping, poppingMany, withKey } from '../pop-first.js';

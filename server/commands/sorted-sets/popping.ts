@@ -1,8 +1,8 @@
 /** Commands that remove the members with the lowest or the highest scores and return them. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import type { KeyFunction } from '../../collections/key-type.js';
-import { type Member, SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
+import type { KeyFunction } from '../../datatypes/key-type.js';
+import { type Member, SORTED_SET, type SortedSet } from '../../datatypes/sorted-set.js';
 import { readPopCount } from '../arguments/multiple-pop.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';

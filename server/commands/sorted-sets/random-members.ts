@@ -1,6 +1,6 @@
 import { workNow } from '../../../cluster/collections/key-command.js';
-import { replyFault } from '../../collections/reply-fault.js';
-import { type Member, SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
+import { replyFault } from '../../datatypes/reply-fault.js';
+import { type Member, SORTED_SET, type SortedSet } from '../../datatypes/sorted-set.js';
 import { readDraw } from '../arguments/draw-arguments.js';
 import type { CommandRow } from '../command.js';
 import { onParsed } from '../parsed-row.js';

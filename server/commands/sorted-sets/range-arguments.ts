@@ -1,5 +1,5 @@
 /** Reads which members a command is about: by rank, score or name. */
-import type { SortedSet } from '../../collections/sorted-set.js';
+import type { SortedSet } from '../../datatypes/sorted-set.js';
 import { parseBound } from '../arguments/double.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';

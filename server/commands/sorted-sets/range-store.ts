@@ -1,4 +1,4 @@
-import { SORTED_SET } from '../../collections/sorted-set.js';
+import { SORTED_SET } from '../../datatypes/sorted-set.js';
 import { keyAt } from '../arguments/key-argument.js';
 import type { CommandRow, Handler } from '../command.js';
 import { readCollection } from '../key-access.js';

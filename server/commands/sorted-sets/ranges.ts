@@ -1,6 +1,6 @@
 /** Commands that give, count or remove members by rank, score or name. */
 
-import { SORTED_SET, type SortedSet } from '../../collections/sorted-set.js';
+import { SORTED_SET, type SortedSet } from '../../datatypes/sorted-set.js';
 import type { CommandRow } from '../command.js';
 import { onParsed } from '../parsed-row.js';
 import { type RangeForm, readNames, readRange, readRanks, readScores } from './range-arguments.js';

@@ -1,8 +1,8 @@
 /** Members of a sorted set that follow each other, in its order or back. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import type { Member, SortedSet } from '../../collections/sorted-set.js';
-import { ITEMS_A_STEP } from '../../collections/work.js';
+import type { Member, SortedSet } from '../../datatypes/sorted-set.js';
+import { ITEMS_A_STEP } from '../../datatypes/work.js';
 
 export interface Section {
   /** Of the first member. */

@@ -1,7 +1,7 @@
 import type { Work } from '../../../cluster/collections/key-command.js';
-import type { Member } from '../../collections/sorted-set.js';
-import { eachOf } from '../../collections/work.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import type { Member } from '../../datatypes/sorted-set.js';
+import { eachOf } from '../../datatypes/work.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 
 /** Members in a row. With scores they are pairs for clients of RESP3, and for others too if they are `alwaysPairs`. */
 export function* writeMembers(

@@ -1,10 +1,10 @@
 /** The arguments of `XADD` and `XTRIM`. */
 
 import { createHash } from 'node:crypto';
-import { binaryText } from '../../../cluster/short-bytes.js';
-import type { Insertion } from '../../collections/producers.js';
-import { INVALID_ID, LOWEST_ID, parseId, parseOpenId } from '../../collections/stream-id.js';
-import type { Trim, Unacknowledged } from '../../collections/stream-trim.js';
+import { binaryText } from '../../../cluster/bytes/short-bytes.js';
+import type { Insertion } from '../../datatypes/producers.js';
+import { INVALID_ID, LOWEST_ID, parseId, parseOpenId } from '../../datatypes/stream-id.js';
+import type { Trim, Unacknowledged } from '../../datatypes/stream-trim.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { fail, SYNTAX_ERROR, wrongArity } from '../command-error.js';
 

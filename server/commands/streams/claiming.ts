@@ -1,12 +1,12 @@
 /** `XCLAIM` and `XAUTOCLAIM`: a consumer takes over what another one has not acknowledged. */
-import type { Element } from '../../../cluster/version/collection.js';
-import type { KeyCall } from '../../collections/key-type.js';
-import { isIdle } from '../../collections/pending-entry.js';
-import { STREAM, type Stream } from '../../collections/stream.js';
-import type { Group } from '../../collections/stream-group.js';
-import { INVALID_ID, idText, LOWEST_ID, parseId } from '../../collections/stream-id.js';
-import { entryId } from '../../collections/stream-parts.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import type { Element } from '../../../cluster/versioning/collection.js';
+import type { KeyCall } from '../../datatypes/key-type.js';
+import { isIdle } from '../../datatypes/pending-entry.js';
+import { STREAM, type Stream } from '../../datatypes/stream.js';
+import type { Group } from '../../datatypes/stream-group.js';
+import { INVALID_ID, idText, LOWEST_ID, parseId } from '../../datatypes/stream-id.js';
+import { entryId } from '../../datatypes/stream-parts.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';

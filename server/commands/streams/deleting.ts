@@ -1,8 +1,8 @@
 /** `XDELEX` and `XACKDEL`: delete entries, and say what becomes of those that groups have not acknowledged. */
-import type { KeyCall } from '../../collections/key-type.js';
-import { STREAM, type Stream } from '../../collections/stream.js';
-import { INVALID_ID } from '../../collections/stream-id.js';
-import type { Unacknowledged } from '../../collections/stream-trim.js';
+import type { KeyCall } from '../../datatypes/key-type.js';
+import { STREAM, type Stream } from '../../datatypes/stream.js';
+import { INVALID_ID } from '../../datatypes/stream-id.js';
+import type { Unacknowledged } from '../../datatypes/stream-trim.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { SYNTAX_ERROR } from '../command-error.js';

@@ -1,11 +1,11 @@
 /** Entries as replies. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import type { Element } from '../../../cluster/version/collection.js';
-import { idText } from '../../collections/stream-id.js';
-import { entryFields, entryId } from '../../collections/stream-parts.js';
-import { ITEMS_A_STEP } from '../../collections/work.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import type { Element } from '../../../cluster/versioning/collection.js';
+import { idText } from '../../datatypes/stream-id.js';
+import { entryFields, entryId } from '../../datatypes/stream-parts.js';
+import { ITEMS_A_STEP } from '../../datatypes/work.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 
 /** Writes an id, what the entry has, and numbers behind it. */
 export function writeEntry(out: ReplyBuffer, entry: Element, numbers: readonly (number | bigint)[] = []): void {

@@ -1,12 +1,12 @@
 import type { Work } from '../../../cluster/collections/key-command.js';
-import type { Element } from '../../../cluster/version/collection.js';
-import type { KeyCall, KeyFunction } from '../../collections/key-type.js';
-import { deliveries, idleMs, isIdle, type Pending } from '../../collections/pending-entry.js';
-import { STREAM, type Stream } from '../../collections/stream.js';
-import type { Group } from '../../collections/stream-group.js';
-import { idText } from '../../collections/stream-id.js';
-import { entriesReadAt } from '../../collections/stream-lag.js';
-import { entryId } from '../../collections/stream-parts.js';
+import type { Element } from '../../../cluster/versioning/collection.js';
+import type { KeyCall, KeyFunction } from '../../datatypes/key-type.js';
+import { deliveries, idleMs, isIdle, type Pending } from '../../datatypes/pending-entry.js';
+import { STREAM, type Stream } from '../../datatypes/stream.js';
+import type { Group } from '../../datatypes/stream-group.js';
+import { idText } from '../../datatypes/stream-id.js';
+import { entriesReadAt } from '../../datatypes/stream-lag.js';
+import { entryId } from '../../datatypes/stream-parts.js';
 import { firstOf, writeEntries, writeEntry } from './entry-replies.js';
 
 /** For a client that waits for entries while their stream is deleted. */

@@ -1,10 +1,10 @@
 /** `XGROUP`: makes and removes groups and consumers. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import { namedFunction } from '../../collections/key-function.js';
-import type { KeyCall, KeyFunction } from '../../collections/key-type.js';
-import { STREAM, type Stream } from '../../collections/stream.js';
-import { HIGHEST_ID, INVALID_ID, LOWEST_ID, parseId } from '../../collections/stream-id.js';
+import { namedFunction } from '../../datatypes/key-function.js';
+import type { KeyCall, KeyFunction } from '../../datatypes/key-type.js';
+import { STREAM, type Stream } from '../../datatypes/stream.js';
+import { HIGHEST_ID, INVALID_ID, LOWEST_ID, parseId } from '../../datatypes/stream-id.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type CommandRow, runSubcommand } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';

@@ -1,4 +1,4 @@
-import { parseBound, parseId } from '../../collections/stream-id.js';
+import { parseBound, parseId } from '../../datatypes/stream-id.js';
 import { fail } from '../command-error.js';
 
 /** The ids from an argument on. Undefined: one of them is none. */

@@ -1,13 +1,13 @@
 /** `XINFO`: what is known of a stream, its groups and their consumers. */
 
-import { namedFunction } from '../../collections/key-function.js';
-import type { KeyCall, KeyFunction } from '../../collections/key-type.js';
-import { type Consumer, deliveries, type Pending } from '../../collections/pending-entry.js';
-import { STREAM, type Stream } from '../../collections/stream.js';
-import type { Group } from '../../collections/stream-group.js';
-import { idText } from '../../collections/stream-id.js';
-import { lagOf } from '../../collections/stream-lag.js';
-import type { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { namedFunction } from '../../datatypes/key-function.js';
+import type { KeyCall, KeyFunction } from '../../datatypes/key-type.js';
+import { type Consumer, deliveries, type Pending } from '../../datatypes/pending-entry.js';
+import { STREAM, type Stream } from '../../datatypes/stream.js';
+import type { Group } from '../../datatypes/stream-group.js';
+import { idText } from '../../datatypes/stream-id.js';
+import { lagOf } from '../../datatypes/stream-lag.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type CommandRow, runSubcommand } from '../command.js';
 import { NOT_AN_INTEGER } from '../command-error.js';

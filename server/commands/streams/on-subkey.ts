@@ -1,4 +1,4 @@
-import type { NamedFunction } from '../../collections/key-function.js';
+import type { NamedFunction } from '../../datatypes/key-function.js';
 import { keyAt } from '../arguments/key-argument.js';
 import type { Handler } from '../command.js';
 import { fail } from '../command-error.js';

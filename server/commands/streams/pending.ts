@@ -1,9 +1,9 @@
 /** `XACK` and `XPENDING`: entries that were given to consumers, and not acknowledged so far. */
-import type { KeyCall } from '../../collections/key-type.js';
-import { deliveries, idleMs as idleOf, isIdle, type Pending } from '../../collections/pending-entry.js';
-import { STREAM, type Stream } from '../../collections/stream.js';
-import type { Group } from '../../collections/stream-group.js';
-import { INVALID_ID, idText } from '../../collections/stream-id.js';
+import type { KeyCall } from '../../datatypes/key-type.js';
+import { deliveries, idleMs as idleOf, isIdle, type Pending } from '../../datatypes/pending-entry.js';
+import { STREAM, type Stream } from '../../datatypes/stream.js';
+import type { Group } from '../../datatypes/stream-group.js';
+import { INVALID_ID, idText } from '../../datatypes/stream-id.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';

@@ -1,7 +1,7 @@
 /** `XCFGSET` and `XIDMPRECORD`: what a stream remembers of producers, which add each entry once with `XADD` and `IDMP`. */
-import type { KeyCall } from '../../collections/key-type.js';
-import { STREAM, type Stream } from '../../collections/stream.js';
-import { INVALID_ID, parseId } from '../../collections/stream-id.js';
+import type { KeyCall } from '../../datatypes/key-type.js';
+import { STREAM, type Stream } from '../../datatypes/stream.js';
+import { INVALID_ID, parseId } from '../../datatypes/stream-id.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { NO_SUCH_KEY, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';

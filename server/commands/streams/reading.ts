@@ -1,13 +1,13 @@
 /** `XREAD` and `XREADGROUP`: what is new in several streams, at once or when there is something. */
 
+import { binaryText } from '../../../cluster/bytes/short-bytes.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import { binaryText } from '../../../cluster/short-bytes.js';
 import { WRONG_TYPE } from '../../../cluster/updates/held.js';
-import { namedFunction } from '../../collections/key-function.js';
-import type { KeyFunction } from '../../collections/key-type.js';
-import { STREAM, type Stream } from '../../collections/stream.js';
-import { INVALID_ID, parseId } from '../../collections/stream-id.js';
+import { namedFunction } from '../../datatypes/key-function.js';
+import type { KeyFunction } from '../../datatypes/key-type.js';
+import { STREAM, type Stream } from '../../datatypes/stream.js';
+import { INVALID_ID, parseId } from '../../datatypes/stream-id.js';
 import { checkKeys } from '../arguments/key-argument.js';
 import { type Attempt, attemptOnce } from '../attempt.js';
 import { beginAlone } from '../behind-others.js';

@@ -1,7 +1,7 @@
 /** `XNACK`: a consumer gives back what it can't work on, so that others get it at once. */
-import type { KeyCall } from '../../collections/key-type.js';
-import { STREAM, type Stream } from '../../collections/stream.js';
-import { INVALID_ID } from '../../collections/stream-id.js';
+import type { KeyCall } from '../../datatypes/key-type.js';
+import { STREAM, type Stream } from '../../datatypes/stream.js';
+import { INVALID_ID } from '../../datatypes/stream-id.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { NOT_AN_INTEGER } from '../command-error.js';

@@ -1,10 +1,10 @@
 /** Commands on the entries of a stream. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import type { KeyCall } from '../../collections/key-type.js';
-import { STREAM, type Stream } from '../../collections/stream.js';
-import { HIGHEST_ID, INVALID_ID, idAt, idText, idWithin, LOWEST_ID, parseId } from '../../collections/stream-id.js';
-import { countToTrim, type Trim, trimStream } from '../../collections/stream-trim.js';
+import type { KeyCall } from '../../datatypes/key-type.js';
+import { STREAM, type Stream } from '../../datatypes/stream.js';
+import { HIGHEST_ID, INVALID_ID, idAt, idText, idWithin, LOWEST_ID, parseId } from '../../datatypes/stream-id.js';
+import { countToTrim, type Trim, trimStream } from '../../datatypes/stream-trim.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { fail, NO_SUCH_KEY, SYNTAX_ERROR } from '../command-error.js';

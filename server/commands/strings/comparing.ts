@@ -2,7 +2,7 @@
 import { COMPARISONS } from '../../../cluster/updates/comparison.js';
 import { WRONG_TYPE } from '../../../cluster/updates/held.js';
 import { deleteIfChange } from '../../../cluster/updates/string-operations.js';
-import { xxh3 } from '../../../cluster/version/xxh3.js';
+import { xxh3 } from '../../../cluster/versioning/xxh3.js';
 import { keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow, Handler } from '../command.js';

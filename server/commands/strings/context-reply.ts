@@ -1,9 +1,9 @@
 import type { Address } from '../../../cluster/ring/address.js';
 import { WRONG_TYPE } from '../../../cluster/updates/held.js';
-import { decodeObject, type ObjectBytes } from '../../../cluster/version/codec.js';
-import type { ContextTokens } from '../../../cluster/version/context-token.js';
-import { foldSiblings } from '../../../cluster/version/folded.js';
-import { isLive } from '../../../cluster/version/object.js';
+import { decodeObject, type ObjectBytes } from '../../../cluster/versioning/codec.js';
+import type { ContextTokens } from '../../../cluster/versioning/context-token.js';
+import { foldSiblings } from '../../../cluster/versioning/folded.js';
+import { isLive } from '../../../cluster/versioning/object.js';
 import { fail } from '../command-error.js';
 import type { Reply } from '../reply.js';
 

@@ -1,7 +1,7 @@
 /** Commands that add to numbers. Increments that are taken at several nodes at once add up. */
 
-import { safeInteger } from '../../../cluster/version/counter-add.js';
-import { type Decimal, parseDecimal } from '../../../cluster/version/decimal.js';
+import { safeInteger } from '../../../cluster/versioning/counter-add.js';
+import { type Decimal, parseDecimal } from '../../../cluster/versioning/decimal.js';
 import { checkKey } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';

@@ -1,6 +1,6 @@
 /** `INCREX`: adds to a number within bounds, and says when it expires. */
 import { type IncrementWithin, incrementWithin } from '../../../cluster/updates/increment-within.js';
-import { type Decimal, parseDecimal, unitsAt } from '../../../cluster/version/decimal.js';
+import { type Decimal, parseDecimal, unitsAt } from '../../../cluster/versioning/decimal.js';
 import { EXPIRY_OPTIONS, positiveExpiryMs } from '../arguments/expiry.js';
 import { checkKey } from '../arguments/key-argument.js';
 import { integerOf, keyword } from '../arguments/words.js';

@@ -5,15 +5,15 @@ import type { Failure } from '../../../cluster/failure.js';
 import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from '../../../cluster/quorum/limits.js';
 import { COMPARISONS } from '../../../cluster/updates/comparison.js';
 import { WRONG_TYPE } from '../../../cluster/updates/held.js';
-import type { ObjectBytes } from '../../../cluster/version/codec.js';
+import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
 import {
   newestLiveSibling,
   shownSibling,
   shownValueBytes,
   shownValueStart,
   type Written,
-} from '../../../cluster/version/encoded.js';
-import type { KeyFlag } from '../../catalogue/described-command.js';
+} from '../../../cluster/versioning/encoded.js';
+import type { KeyFlag } from '../../protocol/catalog/described-command.js';
 import { checkKeys, checkValue, checkValues, keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';

@@ -1,7 +1,7 @@
 /** Lines over time, with marks where something happened to a node. */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import Plot from 'uplot';
-import type { Mark, Series } from '../../insight/report-fields.js';
+import type { Mark, Series } from '../../monitoring/cluster/report-fields.js';
 
 const HEIGHT = 200;
 /** More lines get no legend. */

@@ -1,6 +1,6 @@
-import type { StatusReport } from '../../insight/status-report.js';
-import { countText, latencyText } from '../../status/amounts.js';
-import type { NodeStatus } from '../../status/status-fields.js';
+import type { StatusReport } from '../../monitoring/cluster/status-report.js';
+import { countText, latencyText } from '../../monitoring/status/amounts.js';
+import type { NodeStatus } from '../../monitoring/status/status-fields.js';
 import { Answered, Card, type Column, NodeName, Table } from './parts.js';
 import { linkTo } from './place.js';
 import { Reach } from './reach.js';

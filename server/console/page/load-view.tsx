@@ -1,7 +1,7 @@
 /** The last hour: commands, latencies, what happened to nodes, memory and disks, slow requests. */
-import type { HistoryReport, Mark, SlowRequest } from '../../insight/report-fields.js';
-import { countText, latencyText } from '../../status/amounts.js';
-import type { NodeStatus } from '../../status/status-fields.js';
+import type { HistoryReport, Mark, SlowRequest } from '../../monitoring/cluster/report-fields.js';
+import { countText, latencyText } from '../../monitoring/status/amounts.js';
+import type { NodeStatus } from '../../monitoring/status/status-fields.js';
 import { joinedHistory } from '../later-history.js';
 import { escaped } from '../readable.js';
 import { ask, useAsked } from './ask.js';

@@ -1,7 +1,7 @@
 /** The console's page: the verdict at the top, and one view below it. */
 import { type FunctionComponent, render } from 'preact';
 import { useEffect } from 'preact/hooks';
-import type { StatusReport } from '../../insight/status-report.js';
+import type { StatusReport } from '../../monitoring/cluster/status-report.js';
 import type { Welcome } from '../api-fields.js';
 import { ask, useAsked } from './ask.js';
 import { ClusterView } from './cluster-view.js';

@@ -1,5 +1,5 @@
 /** How nodes are named and coloured, the same everywhere on the page. */
-import type { NodeStatus } from '../../status/status-fields.js';
+import type { NodeStatus } from '../../monitoring/status/status-fields.js';
 
 /** No red and no amber: those mean trouble. */
 const FIRST_COLOURS = ['#4a86e8', '#23a99a', '#9b72e0', '#7fae3b', '#d873b8', '#3fb4dc', '#6672c9', '#4f9a68'];

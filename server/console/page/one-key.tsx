@@ -1,7 +1,7 @@
 /** One key: its value, and what each replica holds. */
 import { useState } from 'preact/hooks';
-import type { NamedKey } from '../../insight/report-fields.js';
-import { bytesText } from '../../status/amounts.js';
+import type { NamedKey } from '../../monitoring/cluster/report-fields.js';
+import { bytesText } from '../../monitoring/status/amounts.js';
 import type { Copies, Excerpt, Replica, ShownKey, Version } from '../api-fields.js';
 import { UNASKED_ELEMENTS_MAX } from '../limits.js';
 import { ask, useAsked } from './ask.js';

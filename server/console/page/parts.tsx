@@ -1,8 +1,8 @@
 /** What all views are made of. */
 import type { ComponentChildren } from 'preact';
-import type { NamedKey, Report } from '../../insight/report-fields.js';
-import { bytesText, countText, durationText } from '../../status/amounts.js';
-import type { NodeStatus } from '../../status/status-fields.js';
+import type { NamedKey, Report } from '../../monitoring/cluster/report-fields.js';
+import { bytesText, countText, durationText } from '../../monitoring/status/amounts.js';
+import type { NodeStatus } from '../../monitoring/status/status-fields.js';
 import type { Excerpt } from '../api-fields.js';
 import { escaped } from '../readable.js';
 import type { LatestAnswer } from './ask.js';

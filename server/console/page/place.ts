@@ -1,6 +1,6 @@
 /** Where on the page somebody is. It stands behind the `#` of the address, so that it can be sent to others, and "back" works. */
 import { useEffect, useState } from 'preact/hooks';
-import type { NamedKey } from '../../insight/report-fields.js';
+import type { NamedKey } from '../../monitoring/cluster/report-fields.js';
 import { escaped } from '../readable.js';
 
 export type Place = Readonly<Record<string, string | undefined>>;

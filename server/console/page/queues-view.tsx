@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
-import type { NamedKey, Queue } from '../../insight/report-fields.js';
-import { countText } from '../../status/amounts.js';
+import type { NamedKey, Queue } from '../../monitoring/cluster/report-fields.js';
+import { countText } from '../../monitoring/status/amounts.js';
 import type { Group } from '../api-fields.js';
 import { STREAMS_MAX, UNASKED_ELEMENTS_MAX } from '../limits.js';
 import { ask, useAsked } from './ask.js';

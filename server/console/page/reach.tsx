@@ -1,5 +1,5 @@
 /** Who is reachable, as each node sees it. */
-import type { StatusReport } from '../../insight/status-report.js';
+import type { StatusReport } from '../../monitoring/cluster/status-report.js';
 import { addressOf, nameOf, shortNameOf } from './nodes.js';
 import { Card, countOf, Quiet } from './parts.js';
 

@@ -3,8 +3,8 @@
  * their zones; transfers and broken links between them.
  */
 import { useState } from 'preact/hooks';
-import type { StatusReport } from '../../insight/status-report.js';
-import type { NodeStatus } from '../../status/status-fields.js';
+import type { StatusReport } from '../../monitoring/cluster/status-report.js';
+import type { NodeStatus } from '../../monitoring/status/status-fields.js';
 import { arcPath, partitionsPath, pointAt, type Span, shareSpans } from '../ring-shape.js';
 import { addressOf, colourOf, shortNameOf } from './nodes.js';
 import { countOf } from './parts.js';

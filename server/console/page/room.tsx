@@ -1,7 +1,7 @@
 /** Memory and disks, and when they will be full. */
-import type { HistoryReport, NodeHistory, Series } from '../../insight/report-fields.js';
-import { bytesText } from '../../status/amounts.js';
-import type { NodeStatus } from '../../status/status-fields.js';
+import type { HistoryReport, NodeHistory, Series } from '../../monitoring/cluster/report-fields.js';
+import { bytesText } from '../../monitoring/status/amounts.js';
+import type { NodeStatus } from '../../monitoring/status/status-fields.js';
 import { Chart } from './chart.js';
 import { colourOf, nameOf } from './nodes.js';
 import { Bar, Card, type Column, NodeName, spanText, Table } from './parts.js';

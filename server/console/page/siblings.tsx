@@ -1,7 +1,7 @@
 /** The values of a string side by side, and a box in which somebody makes one of them. */
 import { useState } from 'preact/hooks';
-import type { NamedKey } from '../../insight/report-fields.js';
-import { bytesText } from '../../status/amounts.js';
+import type { NamedKey } from '../../monitoring/cluster/report-fields.js';
+import { bytesText } from '../../monitoring/status/amounts.js';
 import type { ShownKey, Sibling } from '../api-fields.js';
 import { bytesOfText, escaped, plainText, unescaped } from '../readable.js';
 import { ask } from './ask.js';

@@ -1,5 +1,5 @@
-import type { BigKey, HotKey } from '../../insight/report-fields.js';
-import { bytesText, countText } from '../../status/amounts.js';
+import type { BigKey, HotKey } from '../../monitoring/cluster/report-fields.js';
+import { bytesText, countText } from '../../monitoring/status/amounts.js';
 import { ask, useAsked } from './ask.js';
 import { Answered, Bar, Card, type Column, KeyLink, Quiet, Silent, Table } from './parts.js';
 import type { ViewProps } from './view-props.js';

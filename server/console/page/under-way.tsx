@@ -1,9 +1,9 @@
 /** Transfers, hints and repairs. */
 import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
-import type { StatusReport } from '../../insight/status-report.js';
-import { bytesText, durationText } from '../../status/amounts.js';
-import type { TransferStatus } from '../../status/status-fields.js';
+import type { StatusReport } from '../../monitoring/cluster/status-report.js';
+import { bytesText, durationText } from '../../monitoring/status/amounts.js';
+import type { TransferStatus } from '../../monitoring/status/status-fields.js';
 import { nameOf } from './nodes.js';
 import { Advice, Bar, Card, countOf, NodeName, Quiet, timeText } from './parts.js';
 

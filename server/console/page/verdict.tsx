@@ -1,7 +1,7 @@
 /** Is all well? And if not, what to do. */
 import type { ComponentChildren } from 'preact';
-import type { StatusReport } from '../../insight/status-report.js';
-import { countText } from '../../status/amounts.js';
+import type { StatusReport } from '../../monitoring/cluster/status-report.js';
+import { countText } from '../../monitoring/status/amounts.js';
 import type { LatestAnswer } from './ask.js';
 import { addressOf } from './nodes.js';
 import { Advice, countOf, timeText } from './parts.js';

@@ -1,5 +1,5 @@
-import type { StatusReport } from '../../insight/status-report.js';
-import type { NodeStatus } from '../../status/status-fields.js';
+import type { StatusReport } from '../../monitoring/cluster/status-report.js';
+import type { NodeStatus } from '../../monitoring/status/status-fields.js';
 import type { LatestAnswer } from './ask.js';
 import type { Place } from './place.js';
 

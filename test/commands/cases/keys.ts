@@ -1,5 +1,5 @@
-import { crc64 } from '../../../server/rdb/crc64.js';
-import { dumped } from '../../../server/rdb/value-payload.js';
+import { crc64 } from '../../../server/datatypes/rdb/crc64.js';
+import { dumped } from '../../../server/datatypes/rdb/value-payload.js';
 import { type Case, type CaseFamily, NUMBERS, numbersFor } from '../case.js';
 
 /** Commands about all keys use a database of their own, because the other cases leave keys in theirs. */

@@ -1,6 +1,6 @@
-import { CommandTable } from '../../../server/catalogue/command-table.js';
-import { LATER_NAMES, REDIS_NAMES } from '../../../server/catalogue/redis-commands.js';
 import { commandRows } from '../../../server/commands/table.js';
+import { CommandTable } from '../../../server/protocol/catalog/command-table.js';
+import { LATER_NAMES, REDIS_NAMES } from '../../../server/protocol/catalog/redis-commands.js';
 import type { Case, CaseFamily } from '../case.js';
 
 /** The commands that both servers have, subcommands too. */

@@ -3,10 +3,10 @@ import { createServer } from 'node:http';
 import test from 'ava';
 import type { Redis } from 'ioredis';
 import type { Browser, Page } from 'playwright-core';
-import { openBrowser } from '../../../scripts/processes/browser.js';
-import { freePorts } from '../../../scripts/processes/ports.js';
-import { waitUntil } from '../../../scripts/processes/wait.js';
-import type { StatusReport } from '../../../server/insight/status-report.js';
+import { openBrowser } from '../../../scripts/harness/processes/browser.js';
+import { freePorts } from '../../../scripts/harness/processes/ports.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
+import type { StatusReport } from '../../../server/monitoring/cluster/status-report.js';
 import { READY_MS } from '../processes.js';
 import { shown, shownCluster, tabOf, writeSiblings } from './shown-cluster.js';
 

@@ -2,7 +2,7 @@
 import type { ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import type { Browser, Page } from 'playwright-core';
-import { freePorts } from '../../../scripts/processes/ports.js';
+import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { READY_MS, TestCluster } from '../processes.js';
 
 export interface ShownCluster {

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import test, { type ExecutionContext } from 'ava';
 import Queue from 'bee-queue';
-import { waitUntil } from '../../../scripts/processes/wait.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { ROUNDS, throughAKill, untilCertain } from './through-a-kill.js';

@@ -4,7 +4,7 @@ import { EventEmitter, once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 import Queue, { type Job, type QueueOptions } from 'bull';
-import { waitUntil } from '../../../scripts/processes/wait.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { ROUNDS, throughAKill, untilCertain } from './through-a-kill.js';

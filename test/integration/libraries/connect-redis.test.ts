@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { RedisStore } from 'connect-redis';
 import session from 'express-session';
-import { waitUntil } from '../../../scripts/processes/wait.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { connectClient, connectCluster } from './node-redis-clients.js';

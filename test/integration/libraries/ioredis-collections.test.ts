@@ -1,7 +1,7 @@
 /** The methods that ioredis has for hashes, sets, sorted sets and lists. What a method sends in one turn goes out as one pipeline. */
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { waitUntil } from '../../../scripts/processes/wait.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { repliesAre } from './in-order.js';

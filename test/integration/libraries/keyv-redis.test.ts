@@ -2,7 +2,7 @@
 import KeyvRedis from '@keyv/redis';
 import test, { type ExecutionContext } from 'ava';
 import { Keyv } from 'keyv';
-import { waitUntil } from '../../../scripts/processes/wait.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { throughAKill } from './through-a-kill.js';

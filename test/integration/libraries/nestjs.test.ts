@@ -2,8 +2,8 @@
 import { ClientProxyFactory, type ClientRedis, Transport } from '@nestjs/microservices';
 import test, { type ExecutionContext } from 'ava';
 import { firstValueFrom, timeout, toArray } from 'rxjs';
-import { ask } from '../../../scripts/processes/ask.js';
-import { waitUntil } from '../../../scripts/processes/wait.js';
+import { ask } from '../../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { Stock, startStock } from './nestjs-service.js';

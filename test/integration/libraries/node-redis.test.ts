@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import test from 'ava';
 import { RESP_TYPES, WatchError } from 'redis';
-import { waitUntil } from '../../../scripts/processes/wait.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { again, connectClient, connectCluster } from './node-redis-clients.js';

@@ -1,7 +1,7 @@
 /** Entities of redis-om that are kept as hashes. Its searches and its documents need modules. */
 import test, { type ExecutionContext } from 'ava';
 import { Client, type Entity, EntityId, type Repository, Schema } from 'redis-om';
-import { waitUntil } from '../../../scripts/processes/wait.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { throughAKill } from './through-a-kill.js';

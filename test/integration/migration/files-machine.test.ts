@@ -2,11 +2,11 @@
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import anyTest, { type TestFn } from 'ava';
-import { ask } from '../../../scripts/processes/ask.js';
-import { NODE_PROGRAM, nodeFlags } from '../../../scripts/processes/node-start.js';
-import { freePorts } from '../../../scripts/processes/ports.js';
-import { waitUntil } from '../../../scripts/processes/wait.js';
-import { cartwheel, startBench } from '../../unit/dump-files/file-bench.js';
+import { ask } from '../../../scripts/harness/processes/ask.js';
+import { NODE_PROGRAM, nodeFlags } from '../../../scripts/harness/processes/node-start.js';
+import { freePorts } from '../../../scripts/harness/processes/ports.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
+import { cartwheel, startBench } from '../../unit/server/migration/import-export/file-bench.js';
 import { type CertificateFiles, TestAuthority, tlsArgs } from '../certificates.js';
 import { READY_MS, runProgram, TestCluster } from '../processes.js';
 

@@ -1,8 +1,8 @@
 /** Field TTLs, arrays, released entries and idempotency state go through a real Redis 8.8 and back. */
 import { join } from 'node:path';
 import test from 'ava';
-import { ask } from '../../../scripts/processes/ask.js';
-import { NODE_PROGRAM, nodeFlags } from '../../../scripts/processes/node-start.js';
+import { ask } from '../../../scripts/harness/processes/ask.js';
+import { NODE_PROGRAM, nodeFlags } from '../../../scripts/harness/processes/node-start.js';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { SEED } from '../../run-mode.js';
 import { runProgram, TestCluster } from '../processes.js';

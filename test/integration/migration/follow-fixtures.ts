@@ -2,8 +2,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { NODE_PROGRAM, nodeFlags } from '../../../scripts/processes/node-start.js';
-import { waitUntil } from '../../../scripts/processes/wait.js';
+import { NODE_PROGRAM, nodeFlags } from '../../../scripts/harness/processes/node-start.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { READY_MS, runProgram } from '../processes.js';
 import { FaultyProxy } from './faulty-proxy.js';

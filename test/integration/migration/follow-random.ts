@@ -1,7 +1,7 @@
 /** Random writes to a real Redis while its copy is stalled, cut, killed and restarted. */
 import type { ExecutionContext } from 'ava';
 import fc from 'fast-check';
-import { pause, waitUntil } from '../../../scripts/processes/wait.js';
+import { pause, waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { assertVerified, connectEmptied, FollowRun, startProxy, startSource, untilInfo } from './follow-fixtures.js';
 import { RandomWriter, type WriterOptions } from './random-writer.js';

@@ -1,6 +1,6 @@
 /** What only Redis 8 has: field TTLs, idempotent stream producers and arrays. */
 import test from 'ava';
-import { waitUntil } from '../../../scripts/processes/wait.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { SEED } from '../../run-mode.js';
 import { READY_MS, TestCluster } from '../processes.js';
 import { assertVerified, connectEmptied, FollowRun, startProxy, startSource } from './follow-fixtures.js';

@@ -1,7 +1,7 @@
 /** `cartwheel follow` and `REPLICAOF` with a source that is a replica, is full, stalls, dies, fails over or requires TLS. */
 import test from 'ava';
-import { freePorts } from '../../../scripts/processes/ports.js';
-import { waitUntil } from '../../../scripts/processes/wait.js';
+import { freePorts } from '../../../scripts/harness/processes/ports.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { TestAuthority } from '../certificates.js';
 import { READY_MS, TestCluster } from '../processes.js';
 import { connectEmptied, FollowRun, startProxy, startSource, untilCaughtUp, untilInfo } from './follow-fixtures.js';

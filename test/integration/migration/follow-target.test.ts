@@ -3,8 +3,8 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import type { Redis } from 'ioredis';
-import { removeFolder } from '../../../scripts/processes/remove-folder.js';
-import { waitUntil } from '../../../scripts/processes/wait.js';
+import { removeFolder } from '../../../scripts/harness/processes/remove-folder.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS, TestCluster, temporaryFolder } from '../processes.js';
 import {
   assertVerified,

@@ -2,12 +2,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { NODE_PROGRAM, nodeFlags } from '../../../scripts/processes/node-start.js';
-import { waitUntil } from '../../../scripts/processes/wait.js';
-import { Copying, type Mode } from '../../../server/leave/copying.js';
-import { TIMEOUTS, type Timeouts } from '../../../server/leave/limits.js';
-import { stateText } from '../../../server/leave/state-line.js';
-import type { NodeAddress } from '../../../server/status/connection-options.js';
+import { NODE_PROGRAM, nodeFlags } from '../../../scripts/harness/processes/node-start.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
+import { stateText } from '../../../server/cli/follow-to-progress.js';
+import type { NodeAddress } from '../../../server/client/connection-options.js';
+import { Copying, type Mode } from '../../../server/migration/to-redis/copying.js';
+import { TIMEOUTS, type Timeouts } from '../../../server/migration/to-redis/limits.js';
 import { type ProgramResult, runProgram } from '../processes.js';
 
 const PROGRAM = [...nodeFlags(), NODE_PROGRAM];

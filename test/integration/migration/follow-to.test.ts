@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
 import type { Redis } from 'ioredis';
-import { freePorts } from '../../../scripts/processes/ports.js';
+import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { TestAuthority } from '../certificates.js';
 import { TestCluster } from '../processes.js';

@@ -1,5 +1,5 @@
 /** Writes seeded random commands of all types to a Redis, a Valkey or a Cartwheel node. */
-import { NodeClient, type NodeReply } from '../../../server/dump-files/node-client.js';
+import { NodeClient, type NodeReply } from '../../../server/client/node-client.js';
 import { type Command, type GeneratorOptions, WriteGenerator } from './write-generator.js';
 
 /** Steps sent before waiting for their replies. */

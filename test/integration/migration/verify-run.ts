@@ -1,7 +1,8 @@
 /** Runs `cartwheel verify` in the process of the test, and sets up what it compares. */
-import { NodeClient, type NodeReply } from '../../../server/dump-files/node-client.js';
-import { verify } from '../../../server/verify/verify.js';
-import { readVerifyOptions } from '../../../server/verify/verify-options.js';
+
+import { verify } from '../../../server/cli/verify.js';
+import { readVerifyOptions } from '../../../server/cli/verify-options.js';
+import { NodeClient, type NodeReply } from '../../../server/client/node-client.js';
 import type { Command } from './write-generator.js';
 
 export interface VerifyResult {

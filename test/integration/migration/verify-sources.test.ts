@@ -1,10 +1,10 @@
 /** `cartwheel verify` with sources that change, fail, refuse, or need TLS. */
 import test, { type ExecutionContext } from 'ava';
-import { NODE_PROGRAM } from '../../../scripts/processes/node-start.js';
-import { freePorts } from '../../../scripts/processes/ports.js';
-import { waitUntil } from '../../../scripts/processes/wait.js';
+import { NODE_PROGRAM } from '../../../scripts/harness/processes/node-start.js';
+import { freePorts } from '../../../scripts/harness/processes/ports.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { RedisProcess } from '../../commands/redis-process.js';
-import { LiveServer } from '../../unit/commands/live-server.js';
+import { LiveServer } from '../../unit/server/commands/live-server.js';
 import { TestAuthority } from '../certificates.js';
 import { READY_MS, runProgram } from '../processes.js';
 import { FaultyProxy } from './faulty-proxy.js';

@@ -3,7 +3,7 @@ import assert from 'node:assert';
 import test from 'ava';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { SEED } from '../../run-mode.js';
-import { LiveServer } from '../../unit/commands/live-server.js';
+import { LiveServer } from '../../unit/server/commands/live-server.js';
 import { RandomWriter } from './random-writer.js';
 import { assertFindsEach, REDIS_7_CASES, REDIS_8_CASES } from './verify-cases.js';
 import { copyKeys, runVerify, send } from './verify-run.js';

@@ -2,7 +2,7 @@
 import test from 'ava';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { byMode, SEED } from '../../run-mode.js';
-import { LiveServer } from '../../unit/commands/live-server.js';
+import { LiveServer } from '../../unit/server/commands/live-server.js';
 import { FaultyProxy } from './faulty-proxy.js';
 import { RandomWriter } from './random-writer.js';
 import { assertFindsEach, REDIS_7_CASES, REDIS_8_CASES } from './verify-cases.js';

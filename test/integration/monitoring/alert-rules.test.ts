@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { removeFolder } from '../../../scripts/processes/remove-folder.js';
+import { removeFolder } from '../../../scripts/harness/processes/remove-folder.js';
 import { runProgram, temporaryFolder } from '../processes.js';
 import { monitoringFile } from './prometheus.js';
 

@@ -1,9 +1,9 @@
 /** A real Prometheus scrapes three real nodes while a client writes, with the rules and the dashboard as they are shipped. */
 import { readFileSync } from 'node:fs';
 import test from 'ava';
-import { ask, infoFields } from '../../../scripts/processes/ask.js';
-import { freePorts } from '../../../scripts/processes/ports.js';
-import { pause, waitUntil } from '../../../scripts/processes/wait.js';
+import { ask, infoFields } from '../../../scripts/harness/processes/ask.js';
+import { freePorts } from '../../../scripts/harness/processes/ports.js';
+import { pause, waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { longTest } from '../../long-test.js';
 import { READY_MS, TestCluster } from '../processes.js';
 import { monitoringFile, Prometheus } from './prometheus.js';

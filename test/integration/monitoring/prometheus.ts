@@ -1,11 +1,11 @@
-/** Debian's Prometheus with the files of `scripts/monitoring/`, for a test. */
+/** Debian's Prometheus with the files of `scripts/deploy/monitoring/`, for a test. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../../scripts/processes/ports.js';
-import { removeFolder } from '../../../scripts/processes/remove-folder.js';
+import { freePorts } from '../../../scripts/harness/processes/ports.js';
+import { removeFolder } from '../../../scripts/harness/processes/remove-folder.js';
 import { temporaryFolder } from '../processes.js';
 
 /** The rules wait a sixth of their times. */
@@ -13,7 +13,7 @@ const SPEED = 6;
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
 export function monitoringFile(name: string): string {
-  return fileURLToPath(new URL(`../../../../scripts/monitoring/${name}`, import.meta.url));
+  return fileURLToPath(new URL(`../../../../scripts/deploy/monitoring/${name}`, import.meta.url));
 }
 
 export interface Sample {

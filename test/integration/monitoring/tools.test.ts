@@ -4,8 +4,8 @@
  */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
-import { waitUntil } from '../../../scripts/processes/wait.js';
-import { readInfo } from '../../../server/status/info-text.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
+import { readInfo } from '../../../server/client/info-text.js';
 import { READY_MS, TestCluster } from '../processes.js';
 
 const HOST = '127.0.0.1';

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { Ledger, type Outcome, type Write, type WriteKind } from '../../../scripts/chaos/ledger.js';
-import { violationsOf } from '../../../scripts/chaos/verdict.js';
+import { Ledger, type Outcome, type Write, type WriteKind } from '../../../scripts/verify/chaos/ledger.js';
+import { violationsOf } from '../../../scripts/verify/chaos/verdict.js';
 
 const PORT = 7001;
 

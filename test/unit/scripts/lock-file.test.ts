@@ -24,7 +24,7 @@ test('whoever installs from a git URL gets no package that only tests need', (t)
       .filter((file) => /\.tsx?$/.test(file))
       .map((file) => join(folder, file)),
   );
-  const sources = [...files, 'scripts/setup.mjs'].map((file) => readFileSync(file, 'utf8')).join('\n');
+  const sources = [...files, 'scripts/setup/setup.mjs'].map((file) => readFileSync(file, 'utf8')).join('\n');
   const unused = Object.keys(devDependencies).filter(
     (name) => !name.startsWith('@types/') && !new RegExp(`['"]${name}['"/]`).test(sources),
   );

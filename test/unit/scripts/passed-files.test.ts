@@ -1,5 +1,5 @@
 import test from 'ava';
-import { type Coverage, inAllRounds, passedFiles } from '../../../scripts/passes/passed-files.js';
+import { type Coverage, inAllRounds, passedFiles } from '../../../scripts/bench/passes/passed-files.js';
 
 /** The calls of each function, by module. */
 function node(modules: Readonly<Record<string, readonly number[]>>): Coverage {

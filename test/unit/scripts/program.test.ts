@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test from 'ava';
-import { NODE_PROGRAM } from '../../../scripts/processes/node-start.js';
+import { NODE_PROGRAM } from '../../../scripts/harness/processes/node-start.js';
 
 const folder = dirname(NODE_PROGRAM);
 const program = readdirSync(folder)

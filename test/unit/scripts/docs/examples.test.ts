@@ -5,8 +5,8 @@ import test from 'ava';
 import { readAclFile } from '../../../../server/acl/acl-file.js';
 import { User } from '../../../../server/acl/user.js';
 import { loadConfig } from '../../../../server/config/load-config.js';
-import { catalogue } from '../../acl/fixtures.js';
-import { givenFiles } from '../../config/given-files.js';
+import { catalogue } from '../../server/acl/fixtures.js';
+import { givenFiles } from '../../server/config/given-files.js';
 
 const DOCS = 'server/docs';
 const SECRET = { '/etc/cartwheel/secret': 'a secret of this test' };

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import test from 'ava';
-import { ask } from '../../../../scripts/processes/ask.js';
-import { waitUntil } from '../../../../scripts/processes/wait.js';
+import { ask } from '../../../../scripts/harness/processes/ask.js';
+import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../../../integration/processes.js';
-import { LiveServer } from '../../commands/live-server.js';
+import { LiveServer } from '../../server/commands/live-server.js';
 
 test('INFO has the fields that the page on monitoring names', async (t) => {
   const server = await LiveServer.start({ dir: '.' });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import test from 'ava';
-import { LiveServer } from '../../commands/live-server.js';
+import { LiveServer } from '../../server/commands/live-server.js';
 
 /** They show names of keys to a user without a right to these keys, as in Redis. */
 const SHOWING = [

@@ -3,7 +3,7 @@ import { mergedItems } from '../../../../scripts/experiments/cart.js';
 import { EXPERIMENTS, type Plan, readPlan } from '../../../../scripts/experiments/plan.js';
 import { Dice } from '../../../../scripts/experiments/requests.js';
 import { shares } from '../../../../scripts/experiments/versions.js';
-import { HELP } from '../../../../scripts/processes/command-line.js';
+import { HELP } from '../../../../scripts/harness/processes/command-line.js';
 
 function plan(...words: string[]): Plan {
   const read = readPlan(words);

@@ -1,0 +1,285 @@
+/**
+ * HOT PATH. Elements as bytes, in slabs outside V8's heap. A slab is only appended to, so a value that was handed out never changes.
+ *
+ * ```
+ *   record:  flags u8 | length, name | length, value | number of its actor | counter f64 | expiry f64 if it has one | length, sums if it has any
+ *   length, number:  seven bits a byte, the lowest first; 128 is added to all but the last
+ * ```
+ */
+import { BufferView } from '../../bytes/buffer-view.js';
+import { type FieldReader, FieldWriter, MalformedFields, readEach } from '../../bytes/byte-fields.js';
+import { copyBytes, textOf, writeText } from '../../bytes/short-bytes.js';
+import type { ActorId } from '../../versioning/actor.js';
+import type { Element } from '../../versioning/collection.js';
+import { decodeSums, encodeSums } from '../../versioning/sums.js';
+
+const SLAB_BYTES = 32 * 1024;
+/** A longer record has a slab of its own. */
+const SHARED_BYTES_MAX = SLAB_BYTES / 4;
+
+const IS_DROPPED = 1;
+const HAS_EXPIRY = 2;
+const HAS_SUMS = 4;
+const DOUBLE_BYTES = 8;
+/** The first byte of a part. */
+const OF_ALL = 0;
+const OF_SLAB = 1;
+const NOTHING = Buffer.alloc(0);
+
+interface Slab {
+  readonly bytes: Buffer;
+  readonly memory: ArrayBufferLike;
+  readonly view: DataView;
+  used: number;
+  live: number;
+}
+
+function newSlab(bytes: Buffer, used = 0, live = 0): Slab {
+  return { bytes, memory: bytes.buffer, view: new DataView(bytes.buffer), used, live };
+}
+
+const NO_SLAB = newSlab(NOTHING);
+
+/** A record is found by its *place*: the number of its slab times `SLAB_BYTES`, and where in it the record begins. */
+export class Records {
+  readonly #slabs: Slab[] = [];
+  readonly #freeSlabs: number[] = [];
+  /** The number of the slab that is appended to. */
+  #last = -1;
+  readonly #actors: ActorId[] = [];
+  readonly #actorNumbers = new Map<ActorId, number>();
+  #liveBytes = 0;
+  /** Of all slabs. */
+  bytes = 0;
+  /** Where in its slab the last call of `#length` has stopped. */
+  #at = 0;
+
+  /** Returns its place. */
+  add({ name, value, dot, expiryMs, sums }: Element): number {
+    const actor = this.#numberOf(dot.actor);
+    const summed = sums && encodeSums(sums);
+    const tail = (expiryMs === 0 ? 0 : DOUBLE_BYTES) + (summed === undefined ? 0 : withLength(summed.length));
+    const place = this.#claim(
+      1 + withLength(name.length) + withLength(value.length) + lengthBytes(actor) + DOUBLE_BYTES + tail,
+    );
+    const { bytes, view } = this.#slabOf(place);
+    let at = offsetOf(place);
+    bytes[at] = (expiryMs === 0 ? 0 : HAS_EXPIRY) | (summed === undefined ? 0 : HAS_SUMS);
+    at = writeLength(bytes, at + 1, name.length);
+    at = writeText(name, bytes, at);
+    at = writeLength(bytes, writeBytes(bytes, at, value), actor);
+    view.setFloat64(at, dot.counter, true);
+    at += DOUBLE_BYTES;
+    if (expiryMs !== 0) at = bytes.writeDoubleLE(expiryMs, at);
+    if (summed !== undefined) writeBytes(bytes, at, summed);
+    return place;
+  }
+
+  /** `knownName` saves decoding it. */
+  element(place: number, knownName?: string): Element {
+    const slab = this.#slabOf(place);
+    const { bytes } = slab;
+    const flags = bytes[offsetOf(place)];
+    const name = knownName ?? this.name(place);
+    const value = this.value(place);
+    const actor = this.#actors[this.#length(bytes)];
+    const dot = { actor, counter: this.#double(slab) };
+    const expiryMs = (flags & HAS_EXPIRY) === 0 ? 0 : this.#double(slab);
+    if ((flags & HAS_SUMS) === 0) return { name, value, dot, expiryMs };
+    return { name, value, dot, expiryMs, sums: decodeSums(this.#view(slab)) };
+  }
+
+  name(place: number): string {
+    const { bytes } = this.#slabOf(place);
+    const length = this.#nameLength(bytes, place);
+    this.#at += length;
+    return textOf(bytes, this.#at - length, this.#at);
+  }
+
+  value(place: number): Buffer {
+    const slab = this.#slabOf(place);
+    const length = this.#nameLength(slab.bytes, place);
+    this.#at += length;
+    return this.#view(slab);
+  }
+
+  /** Below 0: the record's name comes before `name`. */
+  compare(place: number, name: string): number {
+    const { bytes } = this.#slabOf(place);
+    const length = this.#nameLength(bytes, place);
+    const from = this.#at;
+    const shared = Math.min(length, name.length);
+    for (let char = 0; char < shared; char++) {
+      const difference = bytes[from + char] - name.charCodeAt(char);
+      if (difference !== 0) return difference;
+    }
+    return length - name.length;
+  }
+
+  /** The record is no more. Where that leaves too much unused, its neighbours get other places, of which `moved` hears. */
+  drop(place: number, moved: (to: number) => void): void {
+    const number = slabNumberOf(place);
+    const slab = this.#slabs[number];
+    const size = this.#sizeAt(slab.bytes, offsetOf(place));
+    slab.bytes[offsetOf(place)] |= IS_DROPPED;
+    slab.live -= size;
+    this.#liveBytes -= size;
+    if (number === this.#last) return;
+    // A queue empties its slabs one after the other, and never has to move anything.
+    const isWasteful = this.bytes > 1.5 * this.#liveBytes + 2 * SLAB_BYTES && slab.live < slab.used / 2;
+    if (slab.live > 0 && !isWasteful) return;
+    if (slab.live > 0) this.#evacuate(number, moved);
+    this.#free(number);
+  }
+
+  /** All that it has, for `restore`. Nothing may change meanwhile. */
+  *parts(): Generator<Buffer, void> {
+    const first = new FieldWriter()
+      .u8(OF_ALL)
+      .u32(this.#last + 1)
+      .u32(this.#actors.length);
+    for (const actor of this.#actors) first.text(actor);
+    yield first.finish();
+    for (const { bytes, used, live } of this.#slabs) {
+      yield new FieldWriter(used + 16).u8(OF_SLAB).u32(bytes.length).u32(live).bytes(bytes.subarray(0, used)).finish();
+    }
+  }
+
+  /** Takes the next of the parts that other records gave. These were empty before the first. Throws `MalformedFields`. */
+  restore(part: FieldReader): void {
+    if (part.u8() === OF_ALL) {
+      this.#last = part.u32() - 1;
+      for (const actor of readEach(part, () => part.text())) this.#numberOf(actor as ActorId);
+      return;
+    }
+    const [size, live, filled] = [part.u32(), part.u32(), part.bytes()];
+    if (filled.length > size || live > filled.length) throw new MalformedFields('a slab has more than fits');
+    if (size === 0) {
+      this.#freeSlabs.push(this.#slabs.push(NO_SLAB) - 1);
+      return;
+    }
+    const bytes = Buffer.allocUnsafeSlow(size);
+    this.#slabs.push(newSlab(bytes, filled.copy(bytes), live));
+    this.bytes += size;
+    this.#liveBytes += live;
+  }
+
+  #evacuate(number: number, moved: (to: number) => void): void {
+    const { bytes, used } = this.#slabs[number];
+    for (let at = 0, size = 0; at < used; at += size) {
+      size = this.#sizeAt(bytes, at);
+      if ((bytes[at] & IS_DROPPED) !== 0) continue;
+      const place = this.#claim(size);
+      this.#liveBytes -= size;
+      copyBytes(bytes, at, at + size, this.#slabOf(place).bytes, offsetOf(place));
+      moved(place);
+    }
+  }
+
+  #free(number: number): void {
+    this.bytes -= this.#slabs[number].bytes.length;
+    this.#slabs[number] = NO_SLAB;
+    this.#freeSlabs.push(number);
+  }
+
+  #claim(size: number): number {
+    const isAlone = size > SHARED_BYTES_MAX;
+    if (!isAlone && (this.#last < 0 || this.#slabs[this.#last].used + size > SLAB_BYTES)) {
+      if (this.#slabs[this.#last]?.live === 0) this.#free(this.#last);
+      this.#last = this.#newSlab(SLAB_BYTES);
+    }
+    const number = isAlone ? this.#newSlab(size) : this.#last;
+    const slab = this.#slabs[number];
+    slab.used += size;
+    slab.live += size;
+    this.#liveBytes += size;
+    return number * SLAB_BYTES + slab.used - size;
+  }
+
+  #newSlab(size: number): number {
+    const number = this.#freeSlabs.pop() ?? this.#slabs.length;
+    this.#slabs[number] = newSlab(Buffer.allocUnsafeSlow(size));
+    this.bytes += size;
+    return number;
+  }
+
+  #slabOf(place: number): Slab {
+    return this.#slabs[slabNumberOf(place)];
+  }
+
+  #numberOf(actor: ActorId): number {
+    if (this.#actors.length > 0 && this.#actors[this.#actors.length - 1] === actor) return this.#actors.length - 1;
+    const known = this.#actorNumbers.get(actor);
+    if (known !== undefined) return known;
+    this.#actorNumbers.set(actor, this.#actors.length);
+    return this.#actors.push(actor) - 1;
+  }
+
+  #sizeAt(bytes: Buffer, from: number): number {
+    this.#at = from + 1;
+    this.#skip(bytes);
+    this.#skip(bytes);
+    this.#length(bytes);
+    this.#at += (bytes[from] & HAS_EXPIRY) === 0 ? DOUBLE_BYTES : 2 * DOUBLE_BYTES;
+    if ((bytes[from] & HAS_SUMS) !== 0) this.#skip(bytes);
+    return this.#at - from;
+  }
+
+  #nameLength(bytes: Buffer, place: number): number {
+    this.#at = offsetOf(place) + 1;
+    return this.#length(bytes);
+  }
+
+  #skip(bytes: Buffer): void {
+    const length = this.#length(bytes);
+    this.#at += length;
+  }
+
+  #view({ bytes, memory }: Slab): Buffer {
+    const length = this.#length(bytes);
+    this.#at += length;
+    return length === 0 ? NOTHING : new BufferView(memory, this.#at - length, length);
+  }
+
+  #double({ view }: Slab): number {
+    this.#at += DOUBLE_BYTES;
+    return view.getFloat64(this.#at - DOUBLE_BYTES, true);
+  }
+
+  #length(bytes: Buffer): number {
+    let length = 0;
+    for (let shift = 0; ; shift += 7) {
+      const byte = bytes[this.#at++];
+      length |= (byte & 127) << shift;
+      if (byte < 128) return length;
+    }
+  }
+}
+
+function slabNumberOf(place: number): number {
+  return (place / SLAB_BYTES) | 0;
+}
+
+function offsetOf(place: number): number {
+  return place & (SLAB_BYTES - 1);
+}
+
+function lengthBytes(length: number): number {
+  return length < 128 ? 1 : Math.ceil((32 - Math.clz32(length)) / 7);
+}
+
+function withLength(length: number): number {
+  return lengthBytes(length) + length;
+}
+
+function writeLength(bytes: Buffer, from: number, length: number): number {
+  let at = from;
+  let rest = length;
+  for (; rest >= 128; rest >>>= 7) bytes[at++] = 128 | (rest & 127);
+  bytes[at] = rest;
+  return at + 1;
+}
+
+function writeBytes(bytes: Buffer, from: number, value: Buffer): number {
+  return copyBytes(value, 0, value.length, bytes, writeLength(bytes, from, value.length));
+}

@@ -1,0 +1,20 @@
+import type { Governor } from '../../background/governor.js';
+import type { Counters } from '../../counters.js';
+import type { PeerSet } from '../../membership/peers.js';
+import type { Routes } from '../../placement/routes.js';
+import type { World } from '../../ports/world.js';
+import type { Replica } from '../../storage/replica/replica.js';
+import type { HybridClock } from '../../versioning/hybrid-clock.js';
+import type { MerkleForest } from './merkle-forest.js';
+
+/** What anti-entropy needs of its node. */
+export interface ExchangeNode {
+  readonly world: World;
+  readonly replica: Replica;
+  readonly forest: MerkleForest;
+  readonly peers: Pick<PeerSet, 'values'>;
+  readonly routes: Routes;
+  readonly hybridClock: HybridClock;
+  readonly counters: Counters;
+  readonly governor: Governor;
+}

@@ -1,0 +1,173 @@
+/**
+ * One exchange with a peer: compares the trees of all partitions that both nodes write to, and repairs the keys that
+ * differ. Only differences are sent.
+ */
+
+import type { Pause } from '../../background/pause.js';
+import { type Placement, roleAt } from '../../placement/placement.js';
+import { StoreError } from '../../ports/store.js';
+import { compareMarks, type KeyMark } from '../../ring/address.js';
+import type { NodeId } from '../../ring/ring.js';
+import type { Partition } from '../../ring/slots.js';
+import type { Peer } from '../../wire/peer.js';
+import { compareTrees, type SharedTree } from './comparison.js';
+import { ExchangeFault, type ExchangeFaultReason } from './exchange-fault.js';
+import type { ExchangeNode } from './exchange-node.js';
+import { pageUnits } from './leaf-keys.js';
+import { type LeafKeys, type LeafPage, readLeafPage } from './leaf-page.js';
+import { RECENT_MS, REPAIR_BYTES, REPAIR_KEYS } from './limits.js';
+import { type Difference, differences, type Repaired, repair } from './repair.js';
+import { TreePeer } from './tree-peer.js';
+
+/** How many keys an exchange has repaired. */
+export interface RepairTotals {
+  pushed: number;
+  pulled: number;
+  /** Keys that could not be repaired. The next exchange tries again. */
+  failed: number;
+}
+
+export interface ExchangeReport {
+  readonly peer: NodeId;
+  /** When it ended, ms since 1970. */
+  readonly atMs: number;
+  /** By partition. Partitions that could not be compared are missing. */
+  readonly partitions: ReadonlyMap<Partition, RepairTotals>;
+  /** The trees that could be compared. */
+  readonly trees: readonly SharedTree[];
+  /** Undefined if it ran to its end. */
+  readonly fault: ExchangeFaultReason | 'store' | undefined;
+}
+
+/**
+ * The trees that this node and `peer` share: those of each N for which both hold the partition and are sent its puts. A
+ * node that is still receiving the partition is left to the transfer, which compares at its end. Otherwise the same
+ * rows would be sent twice. `alsoUnbuilt`: those too that can't be compared yet.
+ */
+export function sharedTrees(
+  { routes, forest }: ExchangeNode,
+  peer: NodeId,
+  only?: Partition,
+  alsoUnbuilt = false,
+): SharedTree[] {
+  const shared: SharedTree[] = [];
+  for (const n of forest.ns) {
+    for (const partition of routes.own(n)) {
+      if ((only !== undefined && partition !== only) || !(alsoUnbuilt || forest.isBuilt(partition))) continue;
+      const placement = routes.placement(partition, n);
+      if (isCompared(placement, placement.ownPlace) && comparedNodes(placement).includes(peer)) {
+        shared.push({ n, partition });
+      }
+    }
+  }
+  return shared.sort((a, b) => a.partition - b.partition || a.n - b.n);
+}
+
+function isCompared(placement: Placement, place: number): boolean {
+  const role = place < 0 ? 'fallback' : roleAt(placement, place);
+  return role === 'primary' || role === 'retiring';
+}
+
+/** The nodes that hold the partition and are sent its puts. */
+function comparedNodes(placement: Placement): NodeId[] {
+  const { targets, written } = placement;
+  return targets.slice(0, written).flatMap(({ id }, place) => (isCompared(placement, place) ? [id] : []));
+}
+
+/** The nodes that share trees with this one. */
+export function nodesSharingTrees({ routes, forest }: ExchangeNode, only?: Partition): Set<NodeId> {
+  const nodes = new Set<NodeId>();
+  for (const n of forest.ns) {
+    for (const partition of routes.own(n)) {
+      if ((only !== undefined && partition !== only) || !forest.isBuilt(partition)) continue;
+      const placement = routes.placement(partition, n);
+      if (isCompared(placement, placement.ownPlace)) for (const id of comparedNodes(placement)) nodes.add(id);
+    }
+  }
+  return nodes;
+}
+
+export class Exchange {
+  readonly #treePeer: TreePeer;
+  readonly #recentMs: number;
+  readonly #partitions = new Map<Partition, RepairTotals>();
+  #trees: readonly SharedTree[] = [];
+
+  /** `recentMs`: writes that arrived here within this time are left for another exchange. 0: none are. */
+  constructor(
+    private readonly node: ExchangeNode,
+    private readonly peer: Peer,
+    private readonly pause: Pause,
+    recentMs: number = RECENT_MS,
+  ) {
+    this.#recentMs = recentMs;
+    this.#treePeer = new TreePeer(node, peer, pause);
+  }
+
+  /** Exchanges the keys of these trees. Never rejects because of the peer or the store. */
+  async run(shared: readonly SharedTree[]): Promise<ExchangeReport> {
+    let fault: ExchangeReport['fault'];
+    try {
+      await this.#run(shared);
+    } catch (error) {
+      if (error instanceof ExchangeFault) fault = error.reason;
+      else if (error instanceof StoreError) fault = 'store';
+      else throw error;
+    }
+    const atMs = this.node.world.clock.nowMs();
+    return { peer: this.peer.id, atMs, partitions: this.#partitions, trees: this.#trees, fault };
+  }
+
+  async #run(shared: readonly SharedTree[]): Promise<void> {
+    const { trees, differing } = await compareTrees(this.node.forest, this.#treePeer, shared, this.pause);
+    this.#trees = trees;
+    for (const { partition } of trees) this.#partitions.set(partition, { pushed: 0, pulled: 0, failed: 0 });
+    for (const leaves of differing) await this.#exchangeLeaves(leaves);
+  }
+
+  /** Goes through the keys of these leaves in order, a page of each node at a time. */
+  async #exchangeLeaves(leaves: LeafKeys): Promise<void> {
+    const { hybridClock, replica, forest } = this.node;
+    let after: KeyMark | undefined;
+    for (;;) {
+      await this.#treePeer.admit(pageUnits(forest, leaves.partition));
+      const ours = await readLeafPage(replica, forest, leaves, after, undefined);
+      const theirs = await this.#treePeer.leafPage(leaves, after, ours.upTo);
+      const found = differences(rowsUpTo(ours, theirs.upTo), theirs.rows, hybridClock, this.#recentMs);
+      await this.#repair(leaves.partition, found);
+      after = theirs.upTo;
+      if (after === undefined) return;
+    }
+  }
+
+  /** Repairs some keys at a time, with a limit on their bytes. */
+  async #repair(partition: Partition, found: readonly Difference[]): Promise<void> {
+    let slice: Difference[] = [];
+    let bytes = 0;
+    for (const [i, difference] of found.entries()) {
+      slice.push(difference);
+      bytes += difference.bytes;
+      if (slice.length < REPAIR_KEYS && bytes < REPAIR_BYTES && i < found.length - 1) continue;
+      await this.#treePeer.admit(slice.length);
+      const outcomes = await Promise.all(slice.map((each) => repair(this.node, this.peer, partition, each)));
+      for (const outcome of outcomes) this.#count(partition, outcome);
+      if (!this.peer.reachable()) throw new ExchangeFault('unreachable');
+      slice = [];
+      bytes = 0;
+    }
+  }
+
+  #count(partition: Partition, outcome: Repaired): void {
+    const totals = this.#partitions.get(partition);
+    if (totals === undefined || outcome === 'nothing to do') return;
+    totals[outcome]++;
+    const { counters } = this.node;
+    if (outcome === 'pushed') counters.exchange_keys_pushed++;
+    else if (outcome === 'pulled') counters.exchange_keys_pulled++;
+  }
+}
+
+/** Keys behind the end of the peer's page come with the next one. */
+function rowsUpTo({ rows }: LeafPage, upTo: KeyMark | undefined): LeafPage['rows'] {
+  return upTo === undefined ? rows : rows.filter((row) => compareMarks(row, upTo) <= 0);
+}

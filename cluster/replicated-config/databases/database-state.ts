@@ -1,0 +1,84 @@
+/**
+ * What nodes tell each other about the databases: up to when each was flushed, and which stored database belongs to
+ * each number. Pure. Two states are joined by the higher watermark of each database and by the later order. So it does
+ * not matter who hears what from whom, how often and in which order.
+ */
+
+import { DB_COUNT } from '../../ring/address.js';
+import type { NodeId } from '../../ring/ring.js';
+
+/** Which stored database belongs to each number that clients use. */
+export interface DatabaseOrder {
+  /** Hybrid time of the swap that made it; 0: there was no swap. */
+  readonly stamp: number;
+  /** The node that made it. If two orders have the same stamp, the one from the higher id counts as later. */
+  readonly node: NodeId;
+  /** A permutation: the stored database for each number of the clients. */
+  readonly stored: readonly number[];
+}
+
+export interface DatabaseState {
+  /** For each stored database: what was written with a counter up to this one is deleted. 0: never flushed. */
+  readonly watermarks: readonly number[];
+  readonly order: DatabaseOrder;
+}
+
+const STAMPS = 2 ** 48;
+const DATABASES: readonly number[] = Array.from({ length: DB_COUNT }, (_, db) => db);
+
+/** The state of a cluster without any flush or swap. */
+export const UNTOUCHED: DatabaseState = {
+  watermarks: DATABASES.map(() => 0),
+  order: { stamp: 0, node: '00'.repeat(20) as NodeId, stored: DATABASES },
+};
+
+/** Joins two states. Commutative, associative, idempotent. Returns `a` itself if `b` has nothing new. */
+export function joinStates(a: DatabaseState, b: DatabaseState): DatabaseState {
+  const isHigher = b.watermarks.some((counter, db) => counter > watermarkOf(a, db));
+  const isLater = compareOrders(b.order, a.order) > 0;
+  if (!isHigher && !isLater) return a;
+  return {
+    watermarks: a.watermarks.map((counter, db) => Math.max(counter, watermarkOf(b, db))),
+    order: isLater ? b.order : a.order,
+  };
+}
+
+/** The state after these stored databases were flushed up to `counter`. */
+export function flushed(state: DatabaseState, dbs: readonly number[], counter: number): DatabaseState {
+  const watermarks = state.watermarks.map((before, db) => (dbs.includes(db) ? Math.max(before, counter) : before));
+  return { ...state, watermarks };
+}
+
+/** The state after two databases were swapped, given by the clients' numbers. */
+export function swapped(state: DatabaseState, a: number, b: number, stamp: number, node: NodeId): DatabaseState {
+  const { stored } = state.order;
+  const order = stored.map((db, number) =>
+    number === a ? storedIn(stored, b) : number === b ? storedIn(stored, a) : db,
+  );
+  return { ...state, order: { stamp, node, stored: order } };
+}
+
+export function watermarkOf({ watermarks }: DatabaseState, db: number): number {
+  return watermarks[db] ?? 0;
+}
+
+/** The highest hybrid time in the state. */
+export function highestStamp({ watermarks, order }: DatabaseState): number {
+  return Math.max(order.stamp, ...watermarks);
+}
+
+/** A number that differs where two states do, but for a rare chance. */
+export function stampOf({ watermarks, order }: DatabaseState): number {
+  return watermarks.reduce((sum, counter) => (sum + counter) % STAMPS, order.stamp % STAMPS);
+}
+
+function storedIn(stored: readonly number[], number: number): number {
+  return stored[number] ?? number;
+}
+
+/** Positive if `a` is the later one. */
+function compareOrders(a: DatabaseOrder, b: DatabaseOrder): number {
+  if (a.stamp !== b.stamp) return a.stamp - b.stamp;
+  if (a.node !== b.node) return a.node < b.node ? -1 : 1;
+  return 0;
+}

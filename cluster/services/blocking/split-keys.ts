@@ -1,0 +1,32 @@
+/** The keys of a waiter with many keys, at its own node: one encoded set per leader. */
+import { type Address, compareMarks } from '../../ring/address.js';
+import type { NodeId } from '../../ring/ring.js';
+import { encodeKeys } from './message.js';
+
+export type KeysByLeader = ReadonlyMap<NodeId, string>;
+
+interface Split {
+  readonly leaders: readonly (NodeId | undefined)[];
+  readonly sets: KeysByLeader;
+}
+
+export class KeySplitter {
+  readonly #known = new WeakMap<readonly Address[], Split>();
+
+  constructor(private readonly leaderOf: (address: Address) => NodeId | undefined) {}
+
+  /** The same array is encoded again only if a leader has changed. Keys without a leader are left out. */
+  split(addresses: readonly Address[]): KeysByLeader {
+    const known = this.#known.get(addresses);
+    if (known?.leaders.every((leader, at) => leader === this.leaderOf(addresses[at]))) return known.sets;
+    const leaders = addresses.map(this.leaderOf);
+    const sets = new Map<NodeId, string>();
+    for (const leader of new Set(leaders)) {
+      if (leader === undefined) continue;
+      // Sorted, so that workers that shuffle their queues share a set.
+      sets.set(leader, encodeKeys(addresses.filter((_, at) => leaders[at] === leader).sort(compareMarks)));
+    }
+    this.#known.set(addresses, { leaders, sets });
+    return sets;
+  }
+}

@@ -1,0 +1,224 @@
+/**
+ * The keys of the store. A partition of one kind is one contiguous range: it can be scanned, sent and dropped whole.
+ *
+ * ```
+ *   0      1               3      4
+ *   +------+---------------+------+---------
+ *   | kind | partition u16 |  db  | key ...        big-endian, so that the order of bytes is the order of partitions
+ *   +------+---------------+------+---------
+ * ```
+ *
+ * Hints lie by the node that they are for, so that those of one node are a contiguous range:
+ *
+ * ```
+ *   0      1           21              23     24
+ *   +------+-----------+---------------+------+---------
+ *   | kind | target 20 | partition u16 |  db  | key ...
+ *   +------+-----------+---------------+------+---------
+ * ```
+ *
+ * Expiries lie by their time, so that what has expired comes first:
+ *
+ * ```
+ *   0      1             5               7      8
+ *   +------+-------------+---------------+------+---------
+ *   | kind | seconds u32 | partition u16 |  db  | key ...
+ *   +------+-------------+---------------+------+---------
+ * ```
+ */
+import { Address, DB_COUNT, NO_ADDRESS } from '../../ring/address.js';
+import type { NodeId } from '../../ring/ring.js';
+import type { Partition } from '../../ring/slots.js';
+
+/**
+ * The layout that this code writes; the number stands in the store (see `upgrade.ts`). A folder that began with one below 7 may lack checksums,
+ * and may have journal rows in RocksDB. 8 brought nothing but the number: commit 89bfc78 takes all folders of 7 for its own, and drops the
+ * collections in them. In 9 the header of a collection may have a second clock (`cluster/versioning/large-collection.ts`).
+ */
+export const DISK_FORMAT = 9;
+/** The lowest that this code reads. */
+export const DISK_FORMAT_MIN = 7;
+
+/** On-disk kinds. Append-only: a number is never given another meaning. Retired: 7, a saved Merkle tree. */
+export const STORAGE_KIND = {
+  data: 1,
+  hint: 2,
+  membership: 3,
+  meta: 4,
+  journal: 5,
+  aside: 6,
+  tree: 7,
+  expiry: 8,
+  strict: 9,
+  packed: 10,
+} as const;
+
+export type StorageKind = (typeof STORAGE_KIND)[keyof typeof STORAGE_KIND];
+
+const STORAGE_KEY_HEADER_BYTES = 4;
+/** The number of a row that the journal shows first where the store has lost what it was given last; all others are above it. */
+export const LOSS_ROW = 0;
+/** The stored databases that come first in each message and row that lists all databases: see `databases/database-message.ts`. */
+export const FIRST_DB_COUNT = 16;
+
+/** The byte `db` of a key is below that: stored databases, then the elements of each (`Address`). */
+const DB_END = 2 * DB_COUNT;
+
+const PARTITION_OFFSET = 1;
+const DB_OFFSET = 3;
+
+const NODE_ID_BYTES = 20;
+export const JOURNAL_KEY_BYTES = 9;
+const HINT_PARTITION_OFFSET = 1 + NODE_ID_BYTES;
+const HINT_KEY_HEADER_BYTES = HINT_PARTITION_OFFSET + 3;
+const EXPIRY_PARTITION_OFFSET = 5;
+const EXPIRY_KEY_HEADER_BYTES = EXPIRY_PARTITION_OFFSET + 3;
+
+/** A key that a node has missed writes of. */
+export interface HintPlace {
+  readonly target: NodeId;
+  readonly address: Address;
+}
+
+/** The storage key of what is held at an address. */
+export function dataKey({ partition, db, key }: Address): Buffer {
+  return storageKey(STORAGE_KIND.data, partition, db, key);
+}
+
+/** As `dataKey`, for a key of so many bytes, which the caller writes to its end. */
+export function emptyDataKey({ partition, db }: Pick<Address, 'partition' | 'db'>, keyBytes: number): Buffer {
+  const bytes = Buffer.allocUnsafe(STORAGE_KEY_HEADER_BYTES + keyBytes);
+  writeHeader(bytes, STORAGE_KIND.data, partition, db);
+  return bytes;
+}
+
+/** The storage key of a row of any kind. `key` is a binary string. */
+export function storageKey(kind: StorageKind, partition: number, db: number, key: string): Buffer {
+  const bytes = Buffer.allocUnsafe(STORAGE_KEY_HEADER_BYTES + key.length);
+  writeHeader(bytes, kind, partition, db);
+  bytes.write(key, STORAGE_KEY_HEADER_BYTES, 'latin1');
+  return bytes;
+}
+
+/** The storage key of the journal row with this number (a safe integer). Rows sort by number. */
+export function journalRowKey(number: number): Buffer {
+  const key = Buffer.allocUnsafe(JOURNAL_KEY_BYTES);
+  key[0] = STORAGE_KIND.journal;
+  key.writeUInt16BE(0, 1);
+  key.writeUIntBE(number, 3, 6);
+  return key;
+}
+
+/** Whether `key`, read from a store that may be damaged, can be that of a journal row. */
+export function isJournalRowKey(key: Buffer): boolean {
+  return key.length === JOURNAL_KEY_BYTES && key[0] === STORAGE_KIND.journal;
+}
+
+/** The number of the row that has this storage key. */
+export function journalRowNumber(key: Buffer): number {
+  return key.readUIntBE(JOURNAL_KEY_BYTES - 6, 6);
+}
+
+/** The first key of a database of a partition, or past its last: with `db` one higher. Behind DB_END comes the next partition. */
+export function storageBound(kind: StorageKind, partition: number, db: number): Buffer {
+  const bytes = Buffer.allocUnsafe(STORAGE_KEY_HEADER_BYTES);
+  writeHeader(bytes, kind, db === DB_END ? partition + 1 : partition, db);
+  return bytes;
+}
+
+/** The bounds of all rows of a kind: from (inclusive), to (exclusive). */
+export function kindRange(kind: StorageKind): { from: Buffer; to: Buffer } {
+  return { from: Buffer.from([kind]), to: Buffer.from([kind + 1]) };
+}
+
+/** The bounds of all rows of a partition: from (inclusive), to (exclusive). */
+export function partitionRange(kind: StorageKind, partition: Partition): { from: Buffer; to: Buffer } {
+  return { from: storageBound(kind, partition, 0), to: storageBound(kind, partition, DB_END) };
+}
+
+/** The partition of a storage key, of a kind that has the partition first. */
+export function storedPartition(key: Buffer): Partition {
+  return key.readUInt16BE(PARTITION_OFFSET) as Partition;
+}
+
+/** What `dataKey` was made from. The kinds that are laid out in the same way have addresses too. */
+export function storedAddress(key: Buffer): Address {
+  return addressAt(key, PARTITION_OFFSET);
+}
+
+/** The database of a storage key. */
+export function storedDb(key: Buffer): number {
+  return key.readUInt8(DB_OFFSET);
+}
+
+/** The client's key, as a binary string, of a storage key. */
+export function storedKey(key: Buffer): string {
+  return key.toString('latin1', STORAGE_KEY_HEADER_BYTES);
+}
+
+/** A key of which the store alone has values that expire, the first of them in this second since 1970. */
+export interface ExpiryPlace {
+  readonly seconds: number;
+  readonly address: Address;
+}
+
+/** The storage key of a row that says so. */
+export function expiryKey({ seconds, address }: ExpiryPlace): Buffer {
+  const { partition, db, key } = address;
+  const bytes = Buffer.allocUnsafe(EXPIRY_KEY_HEADER_BYTES + key.length);
+  bytes[0] = STORAGE_KIND.expiry;
+  bytes.writeUInt32BE(seconds, 1);
+  bytes.writeUInt16BE(partition, EXPIRY_PARTITION_OFFSET);
+  bytes[EXPIRY_KEY_HEADER_BYTES - 1] = db;
+  bytes.write(key, EXPIRY_KEY_HEADER_BYTES, 'latin1');
+  return bytes;
+}
+
+/** What `expiryKey` wrote; undefined: it is too short for that. */
+export function readExpiryKey(bytes: Buffer): ExpiryPlace | undefined {
+  if (bytes.length < EXPIRY_KEY_HEADER_BYTES) return undefined;
+  return {
+    seconds: bytes.readUInt32BE(1),
+    address: addressAt(bytes, EXPIRY_PARTITION_OFFSET),
+  };
+}
+
+/** The bounds of all expiries from this second up to that one: from (inclusive), to (exclusive). */
+export function expiryRange(fromSeconds: number, toSeconds: number): { from: Buffer; to: Buffer } {
+  const address = NO_ADDRESS;
+  return { from: expiryKey({ seconds: fromSeconds, address }), to: expiryKey({ seconds: toSeconds, address }) };
+}
+
+/** The storage key of the hint that `target` has missed writes of a key. */
+export function hintKey({ target, address }: HintPlace): Buffer {
+  const { partition, db, key } = address;
+  const bytes = Buffer.allocUnsafe(HINT_KEY_HEADER_BYTES + key.length);
+  bytes[0] = STORAGE_KIND.hint;
+  bytes.write(target, 1, NODE_ID_BYTES, 'hex');
+  bytes.writeUInt16BE(partition, HINT_PARTITION_OFFSET);
+  bytes[HINT_KEY_HEADER_BYTES - 1] = db;
+  bytes.write(key, HINT_KEY_HEADER_BYTES, 'latin1');
+  return bytes;
+}
+
+/** What `hintKey` wrote; undefined: it is too short for that. */
+export function readHintKey(bytes: Buffer): HintPlace | undefined {
+  if (bytes.length < HINT_KEY_HEADER_BYTES) return undefined;
+  return {
+    target: bytes.toString('hex', 1, 1 + NODE_ID_BYTES) as NodeId,
+    address: addressAt(bytes, HINT_PARTITION_OFFSET),
+  };
+}
+
+/** The address at the end of a storage key, from its partition on. */
+function addressAt(bytes: Buffer, at: number): Address {
+  const partition = bytes.readUInt16BE(at) as Partition;
+  return new Address(partition, bytes.readUInt8(at + 2), bytes.toString('latin1', at + 3));
+}
+
+function writeHeader(bytes: Buffer, kind: StorageKind, partition: number, db: number): void {
+  bytes[0] = kind;
+  bytes[1] = partition >>> 8;
+  bytes[2] = partition;
+  bytes[DB_OFFSET] = db;
+}

@@ -1,0 +1,25 @@
+/** Makes a store durable, and notes the time in the row `synced` of kind meta, in ms since 1970 (f64). */
+import type { Store, StoreError } from '../../ports/store.js';
+import { KeptRow } from './kept-row.js';
+import { STORAGE_KIND, storageKey } from './layout.js';
+import { writeRows } from './store-calls.js';
+
+const ROW_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'synced');
+
+/** Resolves when all earlier batches are safe from a loss of power. Rejects with `StoreError`. */
+export function syncStore(store: Pick<Store, 'write'>, nowMs: number): Promise<void> {
+  // A synced batch also syncs all batches before it. An empty one would not reach the disk.
+  return writeRows(store, [{ key: ROW_KEY, value: timeValue(nowMs) }], true);
+}
+
+/** The same for those who ask often: there is one sync at a time, and who asks meanwhile shares the next one. Gives the error if it fails. */
+export function sharedSync(store: Store, nowMs: () => number): () => Promise<StoreError | undefined> {
+  const row = new KeptRow(store, { key: ROW_KEY, encode: timeValue }, nowMs, () => undefined);
+  return () => row.save();
+}
+
+function timeValue(ms: number): Buffer {
+  const value = Buffer.alloc(Float64Array.BYTES_PER_ELEMENT);
+  value.writeDoubleLE(ms);
+  return value;
+}

@@ -1,0 +1,396 @@
+/**
+ * A collection as the value of a sibling: a hash, a set, a sorted set, a list, a stream or an array with all its elements. Each element has the dot of
+ * its last write, and the collection a clock of all writes that it has seen. So collections that were changed at several nodes at once
+ * merge: an element that one side lacks was removed there if that side's clock has seen it, and is new otherwise.
+ *
+ * ```
+ *   value of a sibling:  0 u8 | type u8, and 128 if the elements have rows too
+ *                        V u8 | V × (actor 8 bytes | counter u64)                        ordered by actor
+ *                        count u32 | count × element                                     in the order of the type
+ *                        expiry of the key u64, if the elements expire before it (`collection-expiry.ts`)
+ *   element:             place of its actor in the clock u8 | counter u64 | flags u8
+ *                        own expiry u64 if flags has 1 | length, name | length, value | length, sums if flags has 2 (`sums.ts`)
+ *                        length, row if flags has 4
+ *   length:              seven bits a byte, the lowest first; 128 is added to all but the last
+ * ```
+ *
+ * The first byte says that a plain read shows nothing, as for all kinds of values (`kinds.ts`). A deleted collection leaves the clock, in
+ * the same form without the rest, as the value of its tombstone: a concurrent write elsewhere may still have the elements.
+ */
+import { allocBytes, binaryText, copyBytes, copyOf, partOf, textOf, writeText } from '../bytes/short-bytes.js';
+import { readU32, readU64, writeU32, writeU64 } from '../bytes/words.js';
+import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
+import { type Dot, hasSeen, joinClocks, newerDotFirst, type VersionVector } from './object.js';
+import { decodeSums, mergeSums, type Sums, sumsBytes, withoutRemoved, writeSums } from './sums.js';
+
+/** Append-only. */
+export const TYPES = ['hash', 'set', 'zset', 'list', 'stream', 'array'] as const;
+export type CollectionType = (typeof TYPES)[number];
+
+/** With this the names of a stream's entries begin. */
+export const STREAM_ENTRY = 'e';
+
+/** The names of a list's elements begin with a number of so many bytes, which goes on by one with each push. */
+export const LIST_PLACE_BYTES = 6;
+
+/** The name of the element that says where an array inserts next. The others are named by their indexes, which are lower. */
+export const ARRAY_CURSOR = '\xff'.repeat(8);
+
+export interface Element {
+  /** Binary string. No other element of the collection has it. */
+  readonly name: string;
+  readonly value: Buffer;
+  /** Its last write. */
+  readonly dot: Dot;
+  /** Absolute, ms since 1970; 0: it stays as long as the collection. */
+  readonly expiryMs: number;
+  /** What was added to its number. */
+  readonly sums?: Sums;
+  /** Only in a collection that `hasRows`: the name of the row that it shares with others. */
+  readonly row?: string;
+}
+
+export interface Collection {
+  readonly type: CollectionType;
+  readonly clock: VersionVector;
+  readonly elements: readonly Element[];
+  /** Only where all elements expire before the key does; 0: the key never does. */
+  readonly keyExpiryMs?: number;
+  /** Whether each element has a row too: so transactions see a large collection (`large-collection.ts`). */
+  readonly hasRows?: boolean;
+}
+
+const HEADER_BYTES = 3;
+const CLOCK_ENTRY_BYTES = ACTOR_BYTES + 8;
+const ACTORS_MAX = 255;
+const HAS_EXPIRY = 1;
+const HAS_SUMS = 2;
+const HAS_ROW = 4;
+const FLAGS_MAX = HAS_EXPIRY + HAS_SUMS + HAS_ROW;
+const EXPIRY_BYTES = 8;
+const HAS_ROWS = 128;
+/** Place, counter, flags, expiry and two lengths. */
+const ELEMENT_HEADER_BYTES_MAX = 1 + 8 + 1 + 8 + 5 + 5;
+const LENGTH_BYTES_MAX = 5;
+const NOTHING = Buffer.alloc(0);
+/** Short collections are encoded here, because only an upper bound of their length is known beforehand. */
+const draft = Buffer.allocUnsafeSlow(4096);
+
+export function encodeCollection(collection: Collection): Buffer {
+  const { type, clock, elements, keyExpiryMs, hasRows = false } = nameable(collection);
+  const actors = inOrder(clock);
+  let size = HEADER_BYTES + actors.length * CLOCK_ENTRY_BYTES + 4 + EXPIRY_BYTES;
+  for (let index = 0; index < elements.length; index++) {
+    const { name, value, sums, row } = elements[index];
+    size += ELEMENT_HEADER_BYTES_MAX + name.length + value.length;
+    if (sums !== undefined) size += LENGTH_BYTES_MAX + sumsBytes(sums);
+    if (hasRows && row !== undefined) size += LENGTH_BYTES_MAX + row.length;
+  }
+  const bytes = size <= draft.length ? draft : Buffer.allocUnsafe(size);
+  bytes[0] = 0;
+  bytes[1] = TYPES.indexOf(type) + (hasRows ? HAS_ROWS : 0);
+  let at = writeClock(bytes, 2, actors);
+  writeU32(bytes, at, elements.length);
+  at += 4;
+  const places = actors.length > 1 ? new Map(actors.map(([actor], place) => [actor, place])) : undefined;
+  for (let index = 0; index < elements.length; index++) {
+    const { name, value, dot, expiryMs, sums: added, row } = elements[index];
+    const shared = hasRows ? row : undefined;
+    bytes[at] = places?.get(dot.actor) ?? 0;
+    writeU64(bytes, at + 1, dot.counter);
+    at += 9;
+    bytes[at++] =
+      (expiryMs === 0 ? 0 : HAS_EXPIRY) + (added === undefined ? 0 : HAS_SUMS) + (shared === undefined ? 0 : HAS_ROW);
+    if (expiryMs !== 0) {
+      writeU64(bytes, at, expiryMs);
+      at += 8;
+    }
+    at = writeLength(bytes, at, name.length);
+    at = writeText(name, bytes, at);
+    at = writeLength(bytes, at, value.length);
+    at = copyBytes(value, 0, value.length, bytes, at);
+    if (added !== undefined) at = writeSums(added, bytes, writeLength(bytes, at, sumsBytes(added)));
+    if (shared === undefined) continue;
+    at = writeLength(bytes, at, shared.length);
+    at += bytes.write(shared, at, 'latin1');
+  }
+  if (keyExpiryMs !== undefined) {
+    writeU64(bytes, at, keyExpiryMs);
+    at += EXPIRY_BYTES;
+  }
+  return bytes === draft ? copyOf(draft, 0, at) : partOf(bytes, 0, at);
+}
+
+/** `collectionFault` must have accepted the value. The values of its elements are slices of it. */
+export function decodeCollection(value: Buffer): Collection {
+  const reader = new Reader(value);
+  const type = collectionTypeOf(value);
+  reader.at = 2;
+  const actors = reader.clock();
+  const elements: Element[] = [];
+  const count = readU32(value, reader.at);
+  reader.at += 4;
+  for (let i = 0; i < count; i++) elements.push(reader.element(actors));
+  const collection = { type, clock: collectionClock(value), elements };
+  if (reader.at === value.length && !hasRows(value)) return collection;
+  const rest = reader.at < value.length ? { keyExpiryMs: readU64(value, reader.at) } : {};
+  return { ...collection, ...rest, ...(hasRows(value) && { hasRows: true }) };
+}
+
+/** The clock alone, of a value that `collectionFault` has accepted. */
+export function collectionClock(value: Buffer): Map<ActorId, number> {
+  const clock = new Map<ActorId, number>();
+  for (let at = HEADER_BYTES; at < HEADER_BYTES + clockBytes(value); at += CLOCK_ENTRY_BYTES) {
+    clock.set(readActor(value, at), readU64(value, at + ACTOR_BYTES));
+  }
+  return clock;
+}
+
+/** How many elements an encoded collection has. */
+export function elementCount(value: Uint8Array): number {
+  return readU32(value, HEADER_BYTES + value[2] * CLOCK_ENTRY_BYTES);
+}
+
+/** The greatest name in an encoded collection, and for each actor the oldest write of an element. Much faster than `decodeCollection`. */
+export function outlineOf(value: Buffer): { readonly last: string; readonly oldest: readonly Dot[] } {
+  const reader = new Reader(value);
+  reader.at = 2;
+  const oldest = reader.clock().map(([actor]) => ({ actor, counter: Number.POSITIVE_INFINITY }));
+  let [lastAt, lastEnd] = [0, 0];
+  reader.at += 4;
+  for (let left = elementCount(value); left > 0; left--) {
+    const { at } = reader;
+    const [dot, flags] = [oldest[value[at]], value[at + 9]];
+    dot.counter = Math.min(dot.counter, readU64(value, at + 1));
+    reader.at += (flags & HAS_EXPIRY) === 0 ? 10 : 18;
+    const nameAt = reader.skip();
+    if (isBefore(value, lastAt, lastEnd, nameAt, reader.at)) [lastAt, lastEnd] = [nameAt, reader.at];
+    reader.skip();
+    if ((flags & HAS_SUMS) !== 0) reader.skip();
+    if ((flags & HAS_ROW) !== 0) reader.skip();
+  }
+  return { last: binaryText(value, lastAt, lastEnd), oldest: oldest.filter(({ counter }) => Number.isFinite(counter)) };
+}
+
+/** Whether the first of two stretches of bytes comes before the other. */
+function isBefore(bytes: Buffer, from: number, end: number, otherFrom: number, otherEnd: number): boolean {
+  let [at, other] = [from, otherFrom];
+  for (; at < end && other < otherEnd; at++, other++) if (bytes[at] !== bytes[other]) return bytes[at] < bytes[other];
+  return other < otherEnd;
+}
+
+/** How many bytes of an encoded collection are its clock. */
+export function clockBytes(value: Uint8Array): number {
+  return value[2] * CLOCK_ENTRY_BYTES;
+}
+
+/** See `Collection.hasRows`. */
+function hasRows(value: Uint8Array): boolean {
+  return value[1] >= HAS_ROWS;
+}
+
+/** The type alone, of a value that `collectionFault` has accepted. */
+export function collectionTypeOf(value: Buffer): CollectionType {
+  return TYPES[value[1] % HAS_ROWS] ?? 'hash';
+}
+
+/** Why the value of a sibling is no collection. Undefined if it is one. */
+export function collectionFault(value: Buffer): string | undefined {
+  if (value.length < HEADER_BYTES || value[0] !== 0) return 'collection is cut off';
+  if (value[1] % HAS_ROWS >= TYPES.length) return `collections of type ${value[1]} are not known`;
+  const actors = value[2];
+  let at = HEADER_BYTES + actors * CLOCK_ENTRY_BYTES;
+  if (value.length < at + 4) return 'collection is cut off';
+  for (let left = readU32(value, at), next = at + 4; ; left--) {
+    at = next;
+    if (left === 0) {
+      return at === value.length || at + EXPIRY_BYTES === value.length ? undefined : 'bytes follow the collection';
+    }
+    if (at + 10 > value.length) return 'element is cut off';
+    if (value[at] >= actors) return 'element has an unknown actor';
+    const flags = value[at + 9];
+    if (flags > FLAGS_MAX) return 'element has unknown flags';
+    next = skipBytes(value, at + ((flags & HAS_EXPIRY) === 0 ? 10 : 18));
+    next = next < 0 ? next : skipBytes(value, next);
+    if ((flags & HAS_SUMS) !== 0 && next >= 0) next = skipBytes(value, next);
+    if ((flags & HAS_ROW) !== 0 && next >= 0) next = skipBytes(value, next);
+    if (next < 0) return 'element is cut off';
+  }
+}
+
+/** The clock that the tombstone of a collection has for a value. */
+export function encodeSeen(clock: VersionVector): Buffer {
+  const actors = inOrder(clock);
+  const bytes = allocBytes(1 + actors.length * CLOCK_ENTRY_BYTES);
+  writeClock(bytes, 0, actors);
+  return bytes;
+}
+
+/** What the deletion of a collection has seen of it. Nothing for the tombstone of another value. */
+export function decodeSeen(value: Buffer): VersionVector {
+  if (value.length === 0 || value.length !== 1 + value[0] * CLOCK_ENTRY_BYTES) return new Map();
+  return new Map(new Reader(value).clock());
+}
+
+/**
+ * The elements of both, without those that one side has removed. Of two writes of one element the newer one stays, with what the other
+ * has added to a number. Associative and
+ * idempotent; commutative but for the order of elements of hashes and sets, which means nothing.
+ */
+export function mergeCollections(a: Collection, b: Collection): Collection {
+  const others = new Map(b.elements.map((element) => [element.name, element]));
+  const elements: Element[] = [];
+  for (const ours of a.elements) {
+    const theirs = others.get(ours.name);
+    others.delete(ours.name);
+    if (theirs !== undefined) {
+      const [left, right] = [
+        withoutRemoved(a.type, ours, theirs, b.clock),
+        withoutRemoved(a.type, theirs, ours, a.clock),
+      ];
+      elements.push(mergeElements(a.type, left, right));
+    } else if (!hasSeen(b.clock, ours.dot)) elements.push(ours);
+  }
+  for (const theirs of others.values()) if (!hasSeen(a.clock, theirs.dot)) elements.push(theirs);
+  // The names of a list are its order.
+  if (a.type === 'list') elements.sort((x, y) => (x.name < y.name ? -1 : 1));
+  return { type: a.type, clock: joinClocks(a.clock, b.clock), elements };
+}
+
+/** The newer of two versions of an element; what both sides have added to its number adds up. */
+export function mergeElements(type: CollectionType, a: Element, b: Element): Element {
+  return newerDotFirst(a.dot, b.dot) <= 0 ? mergeSums(type, a, b) : mergeSums(type, b, a);
+}
+
+/** The collection without what a deletion that has `seen` so much has removed. */
+export function withoutSeen(collection: Collection, seen: VersionVector): Collection {
+  if (seen.size === 0) return collection;
+  const { type, clock, elements } = collection;
+  return { type, clock: joinClocks(clock, seen), elements: elements.filter(({ dot }) => !hasSeen(seen, dot)) };
+}
+
+class Reader {
+  at = 0;
+
+  constructor(readonly bytes: Buffer) {}
+
+  clock(): [ActorId, number][] {
+    const { bytes } = this;
+    const actors: [ActorId, number][] = [];
+    for (let left = bytes[this.at++]; left > 0; left--) {
+      actors.push([readActor(bytes, this.at), readU64(bytes, this.at + ACTOR_BYTES)]);
+      this.at += CLOCK_ENTRY_BYTES;
+    }
+    return actors;
+  }
+
+  element(actors: readonly [ActorId, number][]): Element {
+    const { bytes, at } = this;
+    const actor = actors[bytes[at]]?.[0] as ActorId;
+    const counter = readU64(bytes, at + 1);
+    const flags = bytes[at + 9];
+    const hasExpiry = (flags & HAS_EXPIRY) !== 0;
+    const expiryMs = hasExpiry ? readU64(bytes, at + 10) : 0;
+    this.at += hasExpiry ? 18 : 10;
+    const nameBytes = this.#length();
+    const name = binaryText(bytes, this.at, this.at + nameBytes);
+    this.at += nameBytes;
+    const valueBytes = this.#length();
+    // A set can have hundreds of thousands of members, and none has a value.
+    const value = valueBytes === 0 ? NOTHING : partOf(bytes, this.at, this.at + valueBytes);
+    this.at += valueBytes;
+    const element = { name, value, dot: { actor, counter }, expiryMs };
+    if ((flags & (HAS_SUMS | HAS_ROW)) === 0) return element;
+    const sums = (flags & HAS_SUMS) === 0 ? undefined : decodeSums(this.#part());
+    const summed = sums === undefined ? element : { name, value, dot: element.dot, expiryMs, sums };
+    return (flags & HAS_ROW) === 0 ? summed : { ...summed, row: textOf(this.#part()) };
+  }
+
+  /** Passes bytes with their length. Returns where they begin. */
+  skip(): number {
+    const length = this.#length();
+    this.at += length;
+    return this.at - length;
+  }
+
+  #part(): Buffer {
+    return partOf(this.bytes, this.skip(), this.at);
+  }
+
+  #length(): number {
+    const { bytes } = this;
+    let length = 0;
+    for (let scale = 1; ; scale *= 128) {
+      const byte = bytes[this.at++];
+      length += (byte & 127) * scale;
+      if (byte < 128) return length;
+    }
+  }
+}
+
+function writeClock(bytes: Buffer, start: number, actors: readonly (readonly [ActorId, number])[]): number {
+  bytes[start] = actors.length;
+  let at = start + 1;
+  for (const [actor, counter] of actors) {
+    writeActor(bytes, at, actor);
+    writeU64(bytes, at + ACTOR_BYTES, counter);
+    at += CLOCK_ENTRY_BYTES;
+  }
+  return at;
+}
+
+function writeLength(bytes: Buffer, start: number, length: number): number {
+  let at = start;
+  let rest = length;
+  for (; rest >= 128; rest = Math.floor(rest / 128)) bytes[at++] = 128 + (rest % 128);
+  bytes[at++] = rest;
+  return at;
+}
+
+/** Where the bytes end whose length is at `start`; -1: behind the end of the value. */
+function skipBytes(value: Buffer, start: number): number {
+  let length = 0;
+  let scale = 1;
+  for (let at = start; at < Math.min(value.length, start + LENGTH_BYTES_MAX); at++) {
+    const byte = value[at];
+    length += (byte & 127) * scale;
+    scale *= 128;
+    if (byte < 128) return at + 1 + length <= value.length ? at + 1 + length : -1;
+  }
+  return -1;
+}
+
+/**
+ * The same with no more actors than can be named. Forgets the oldest writes of which no element is left. If even the elements have too
+ * many, the oldest of them count as written by the newest write.
+ */
+function nameable(collection: Collection): Collection {
+  const { clock, elements } = collection;
+  if (clock.size <= ACTORS_MAX) return collection;
+  const left = newestActors(clock, new Set(elements.map(({ dot }) => dot.actor)));
+  const [newest] = [...left].sort(([, a], [, b]) => b - a);
+  if (newest === undefined) return collection;
+  const [actor, counter] = newest;
+  return {
+    ...collection,
+    clock: left,
+    elements: elements.map((element) =>
+      left.has(element.dot.actor) ? element : { ...element, dot: { actor, counter } },
+    ),
+  };
+}
+
+/** The newest write, then those by `named` actors, then the newer ones: as many as can be named. */
+function newestActors(clock: VersionVector, named: ReadonlySet<ActorId>): VersionVector {
+  const last = Math.max(...clock.values());
+  const rank = ([actor, counter]: readonly [ActorId, number]): number =>
+    counter === last ? 2 : Number(named.has(actor));
+  const actors = [...clock].sort((a, b) => rank(b) - rank(a) || b[1] - a[1] || (a[0] < b[0] ? 1 : -1));
+  return new Map(actors.slice(0, ACTORS_MAX));
+}
+
+function inOrder(clock: VersionVector): (readonly [ActorId, number])[] {
+  const actors: [ActorId, number][] = [];
+  for (const entry of clock.size <= ACTORS_MAX ? clock : newestActors(clock, new Set())) actors.push(entry);
+  return actors.length === 1 ? actors : actors.sort(([a], [b]) => (a < b ? -1 : 1));
+}

@@ -1,0 +1,100 @@
+/**
+ * Exact decimal numbers, read and printed as in Redis: integers, and fixed-point numbers with 17 digits after the
+ * point, as many as `INCRBYFLOAT` prints.
+ */
+import { binaryText } from '../bytes/short-bytes.js';
+import { safeInteger } from './counter-add.js';
+
+/** Digits after the point; 0 for integers. */
+export type Scale = 0 | 17;
+
+/** `units` × 10^-`scale`. */
+export interface Decimal {
+  readonly units: bigint;
+  readonly scale: Scale;
+}
+
+const FRACTION_DIGITS = 17;
+const ONE = 10n ** 17n;
+const INT64_MAX = 2n ** 63n - 1n;
+const DIGIT_ZERO = 0x30;
+const INT64_MIN = -(2n ** 63n);
+/** Larger exponents are refused before their digits are written out. */
+const EXPONENT_MAX = 400;
+/** The same for powers of two. */
+const DOUBLINGS_MAX = 1330;
+/** Longer texts are not numbers, as in Redis. */
+const TEXT_BYTES_MAX = 5119;
+
+/**
+ * A 64-bit integer in the only form that Redis accepts: no spaces, no plus, no leading zeros. Undefined if it is none.
+ */
+export function parseInteger(text: Buffer): bigint | undefined {
+  if (text.length === 0 || text.length > 20) return undefined;
+  const short = text[0] > DIGIT_ZERO || text.length === 1 ? safeInteger(text) : undefined;
+  if (short !== undefined) return BigInt(short);
+  const digits = binaryText(text);
+  if (!/^(?:0|-?[1-9]\d*)$/.test(digits)) return undefined;
+  const value = BigInt(digits);
+  return isInt64(value) ? value : undefined;
+}
+
+export function isInt64(value: bigint): boolean {
+  return value >= INT64_MIN && value <= INT64_MAX;
+}
+
+/**
+ * A decimal number, possibly with an exponent, rounded to 17 digits after the point. 'infinite' for what C accepts as
+ * infinity. Undefined if it is no number.
+ */
+export function parseDecimal(text: Buffer): Decimal | 'infinite' | undefined {
+  if (text.length > TEXT_BYTES_MAX) return undefined;
+  const written = text.toString('latin1');
+  if (/^[+-]?inf(?:inity)?$/i.test(written)) return 'infinite';
+  const match = /^([+-]?)(\d*)(?:\.(\d*))?(?:e([+-]?\d{1,5}))?$/i.exec(written);
+  if (match === null) return parseHexadecimal(written);
+  const [, sign, whole = '', fraction = '', exponentText = '0'] = match;
+  if (whole === '' && fraction === '') return undefined;
+  const exponent = Number(exponentText);
+  const digits = BigInt(whole + fraction);
+  if (digits === 0n) return { units: 0n, scale: 0 };
+  if (exponent > EXPONENT_MAX) return 'infinite';
+  const places = fraction.length - exponent;
+  const negative = sign === '-' ? -1n : 1n;
+  if (places <= 0) return { units: negative * digits * 10n ** BigInt(-places), scale: 0 };
+  if (places <= FRACTION_DIGITS) return reduced(negative * digits * 10n ** BigInt(FRACTION_DIGITS - places));
+  if (places - FRACTION_DIGITS > digits.toString().length) return { units: 0n, scale: 0 };
+  const divisor = 10n ** BigInt(places - FRACTION_DIGITS);
+  return reduced(negative * ((digits + divisor / 2n) / divisor));
+}
+
+/** Such as `0x1f.8p-2`, which C reads too. */
+function parseHexadecimal(text: string): Decimal | 'infinite' | undefined {
+  const match = /^([+-]?)0x(?=\.?[\da-f])([\da-f]*)\.?([\da-f]*)(?:p([+-]?\d{1,5}))?$/i.exec(text);
+  if (match === null) return undefined;
+  const [, sign, whole = '', fraction = '', exponent = '0'] = match;
+  const digits = BigInt(`0x${whole}${fraction}`) * (sign === '-' ? -1n : 1n);
+  const doublings = Number(exponent) - 4 * fraction.length;
+  if (digits !== 0n && doublings > DOUBLINGS_MAX) return 'infinite';
+  if (digits === 0n || doublings >= 0) return { units: digits * 2n ** BigInt(Math.max(0, doublings)), scale: 0 };
+  return reduced((digits * ONE) / 2n ** BigInt(-doublings));
+}
+
+/** The units of `decimal` at a scale that is at least its own. */
+export function unitsAt(decimal: Decimal, scale: Scale): bigint {
+  return decimal.scale === scale ? decimal.units : decimal.units * ONE;
+}
+
+/** The text that Redis prints: no exponent, no trailing zeros. */
+export function decimalText({ units, scale }: Decimal): string {
+  if (scale === 0) return units.toString();
+  const magnitude = units < 0n ? -units : units;
+  const fraction = (magnitude % ONE).toString().padStart(FRACTION_DIGITS, '0').replace(/0+$/, '');
+  const text = fraction === '' ? `${magnitude / ONE}` : `${magnitude / ONE}.${fraction}`;
+  return units < 0n ? `-${text}` : text;
+}
+
+/** The number with scale 0 if it is an integer. */
+function reduced(units: bigint): Decimal {
+  return units % ONE === 0n ? { units: units / ONE, scale: 0 } : { units, scale: FRACTION_DIGITS };
+}

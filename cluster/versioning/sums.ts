@@ -1,0 +1,197 @@
+/**
+ * What was added to the number of an element, by `HINCRBY` or `ZINCRBY`: the total of each actor since the number was set. So additions at
+ * several nodes at once add up, as those of a counter do (`counter.ts`), and a node that adds alone gets the very number that Redis gets.
+ *
+ * ```
+ *   bytes:  when it was set: actor 8 bytes, counter u64 | A u8 | A × (actor 8 bytes | counter u64 | length u8, total as text)
+ * ```
+ */
+import { allocBytes, binaryText, writeText } from '../bytes/short-bytes.js';
+import { readU64, writeU64 } from '../bytes/words.js';
+import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
+import { NEVER_WRITTEN } from './counter.js';
+import { decimalText, parseDecimal, unitsAt } from './decimal.js';
+import { type Dot, hasSeen, newerDotFirst, type VersionVector } from './object.js';
+
+/** `counter`: of the actor's last addition. */
+interface Total {
+  readonly counter: number;
+  readonly amount: string;
+}
+
+export interface Sums {
+  /** The write that the totals were added to. */
+  readonly epoch: Dot;
+  readonly totals: ReadonlyMap<ActorId, Total>;
+}
+
+export interface Summed {
+  readonly value: Buffer;
+  readonly dot: Dot;
+  readonly sums?: Sums;
+}
+
+/** How the numbers of a type are read, added and written. */
+interface Arithmetic {
+  readonly read: (value: Buffer) => string;
+  readonly write: (amount: string) => Buffer;
+  readonly add: (a: string, b: string) => string;
+  readonly negative: (amount: string) => string;
+}
+
+const EPOCH_BYTES = ACTOR_BYTES + 8;
+const ACTORS_MAX = 64;
+const AMOUNT_BYTES_MAX = 255;
+/** Two of these add up exactly as doubles. */
+const SHORT_INTEGER = /^-?\d{1,15}$/;
+
+const DOUBLES: Arithmetic = {
+  read: (value) => String(value.readDoubleLE(0)),
+  write(amount) {
+    const value = Buffer.alloc(8);
+    value.writeDoubleLE(Number(amount), 0);
+    return value;
+  },
+  // Both infinities together are 0, as in `ZUNION`.
+  add: (a, b) => String(Number(a) + Number(b) || 0),
+  negative: (amount) => String(-Number(amount)),
+};
+
+const DECIMALS: Arithmetic = {
+  read: (value) => value.toString('latin1'),
+  write: (amount) => Buffer.from(amount, 'latin1'),
+  add(a, b) {
+    if (SHORT_INTEGER.test(a) && SHORT_INTEGER.test(b)) return String(Number(a) + Number(b));
+    const [x, y] = [decimal(a), decimal(b)];
+    const scale = x.scale === 0 ? y.scale : x.scale;
+    return decimalText({ units: unitsAt(x, scale) + unitsAt(y, scale), scale });
+  },
+  negative: (amount) => (amount.startsWith('-') ? amount.slice(1) : amount === '0' ? amount : `-${amount}`),
+};
+
+function decimal(text: string): { units: bigint; scale: 0 | 17 } {
+  const number = parseDecimal(Buffer.from(text, 'latin1'));
+  return number === undefined || number === 'infinite' ? { units: 0n, scale: 0 } : number;
+}
+
+function arithmeticOf(type: string): Arithmetic {
+  return type === 'zset' ? DOUBLES : DECIMALS;
+}
+
+/** The sums after `dot.actor` has added `by` to an element. Undefined: there are too many, and the number counts as set. */
+export function added(type: string, before: Summed | undefined, by: string, dot: Dot): Sums | undefined {
+  const epoch = before?.sums?.epoch ?? before?.dot ?? NEVER_WRITTEN;
+  const totals = new Map(before?.sums?.totals);
+  const amount = arithmeticOf(type).add(totals.get(dot.actor)?.amount ?? '0', by);
+  totals.set(dot.actor, { counter: dot.counter, amount });
+  return totals.size > ACTORS_MAX || amount.length > AMOUNT_BYTES_MAX ? undefined : { epoch, totals };
+}
+
+/**
+ * Of two versions of an element, written at once, the newer one, with what only the older one has added. If they do not count from the same
+ * write, the older one is lost.
+ */
+export function mergeSums<T extends Summed>(type: string, newer: T, older: T): T {
+  const { sums } = newer;
+  if (sums === undefined || older.sums === undefined || newerDotFirst(sums.epoch, older.sums.epoch) !== 0) return newer;
+  const { add, negative, read, write } = arithmeticOf(type);
+  const totals = new Map(sums.totals);
+  let amount = read(newer.value);
+  for (const [actor, theirs] of older.sums.totals) {
+    const ours = totals.get(actor);
+    if ((ours?.counter ?? 0) >= theirs.counter) continue;
+    amount = add(amount, add(theirs.amount, negative(ours?.amount ?? '0')));
+    totals.set(actor, theirs);
+  }
+  return { ...newer, value: write(amount), sums: { epoch: sums.epoch, totals } };
+}
+
+/**
+ * An element without what was added to it before the other side of a cut removed it, and began anew with `other`. `seen`: all writes that the
+ * other side knows.
+ */
+export function withoutRemoved<T extends Summed>(type: string, element: T, other: Summed, seen: VersionVector): T {
+  const { sums } = element;
+  if (sums === undefined || other.sums === undefined || newerDotFirst(sums.epoch, other.sums.epoch) !== 0) {
+    return element;
+  }
+  const { add, negative, read, write } = arithmeticOf(type);
+  const totals = new Map(sums.totals);
+  let amount = read(element.value);
+  for (const [actor, total] of sums.totals) {
+    if (other.sums.totals.has(actor) || !hasSeen(seen, { actor, counter: total.counter })) continue;
+    amount = add(amount, negative(total.amount));
+    totals.delete(actor);
+  }
+  if (totals.size === sums.totals.size) return element;
+  return { ...element, value: write(amount), sums: { epoch: sums.epoch, totals } };
+}
+
+export function encodeSums(sums: Sums): Buffer {
+  const bytes = allocBytes(sumsBytes(sums));
+  writeSums(sums, bytes, 0);
+  return bytes;
+}
+
+export function sumsBytes({ totals }: Sums): number {
+  let size = EPOCH_BYTES + 1;
+  for (const { amount } of totals.values()) size += EPOCH_BYTES + 1 + amount.length;
+  return size;
+}
+
+/** Returns the offset after them. */
+export function writeSums({ epoch, totals }: Sums, bytes: Buffer, start: number): number {
+  const inOrder = totals.size === 1 ? totals : [...totals].sort(([a], [b]) => (a < b ? -1 : 1));
+  let at = writeDot(bytes, start, epoch.actor, epoch.counter);
+  bytes[at++] = totals.size;
+  for (const [actor, { counter, amount }] of inOrder) {
+    at = writeDot(bytes, at, actor, counter);
+    bytes[at++] = amount.length;
+    at = writeText(amount, bytes, at);
+  }
+  return at;
+}
+
+/** Undefined: the bytes are no sums. */
+export function decodeSums(bytes: Buffer): Sums | undefined {
+  if (bytes.length < EPOCH_BYTES + 1) return undefined;
+  const totals = new Map<ActorId, Total>();
+  let at = EPOCH_BYTES + 1;
+  for (let left = bytes.readUInt8(EPOCH_BYTES); left > 0; left--) {
+    const end = at + EPOCH_BYTES + 1;
+    if (end > bytes.length) return undefined;
+    const { actor, counter } = decodeDot(bytes, at);
+    at = end + bytes.readUInt8(end - 1);
+    if (at > bytes.length) return undefined;
+    totals.set(actor, { counter, amount: binaryText(bytes, end, at) });
+  }
+  return at === bytes.length ? { epoch: decodeDot(bytes, 0), totals } : undefined;
+}
+
+/** Value and sums as the value of an element's own row: 0 u8 | length u8, value | sums. */
+export function encodeSummed(value: Buffer, sums: Sums): Buffer {
+  return Buffer.concat([Buffer.of(0, value.length), value, encodeSums(sums)]);
+}
+
+/** `summedFault` must have accepted the bytes. */
+export function decodeSummed(bytes: Buffer): Pick<Summed, 'value' | 'sums'> {
+  const end = 2 + bytes.readUInt8(1);
+  const sums = decodeSums(bytes.subarray(end));
+  return { value: bytes.subarray(2, end), ...(sums && { sums }) };
+}
+
+export function summedFault(bytes: Buffer): string | undefined {
+  const isWhole =
+    bytes.length >= 2 && bytes[0] === 0 && decodeSums(bytes.subarray(2 + bytes.readUInt8(1))) !== undefined;
+  return isWhole ? undefined : 'the number of an element is cut off';
+}
+
+/** Returns where it ends. */
+function writeDot(bytes: Buffer, at: number, actor: ActorId, counter: number): number {
+  writeU64(bytes, writeActor(bytes, at, actor), counter);
+  return at + EPOCH_BYTES;
+}
+
+function decodeDot(bytes: Buffer, at: number): Dot {
+  return { actor: readActor(bytes, at), counter: readU64(bytes, at + ACTOR_BYTES) };
+}

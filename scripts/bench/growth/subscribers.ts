@@ -1,0 +1,76 @@
+/** What idle subscriptions cost a node, and how long it takes until all subscribers of a channel have a message; beside `redis-server`. */
+import type { Socket } from 'node:net';
+import { join } from 'node:path';
+import { requestOf } from '../background/request-pipe.js';
+import { collectGarbage, recorderFlags } from '../profile/recording.js';
+import type { Progress } from '../throughput/contest.js';
+import { median } from '../throughput/median.js';
+import { processMemory } from '../throughput/memory.js';
+import { textTable } from '../throughput/text-table.js';
+import { openFilesMax, openIdle } from './idle.js';
+import { SPARE_FILES, startTwo } from './two-servers.js';
+
+const MESSAGES = 9;
+
+export interface SubscribersCost {
+  readonly name: string;
+  readonly subscribers: number;
+  readonly bytesEach: number;
+  /** Until the last one has the message: the median of some. */
+  readonly allHaveItMs: number;
+}
+
+/** Measures a node alone, then a `redis-server`. */
+export async function measureSubscribers(
+  folder: string,
+  wanted: number,
+  progress: Progress,
+): Promise<SubscribersCost[]> {
+  const count = Math.min(wanted, openFilesMax() - SPARE_FILES);
+  const recorder = join(folder, 'subscribers-recorder');
+  const { node, redis, stop } = await startTwo(folder, 'subscribers', count, recorderFlags(recorder));
+  const costs: SubscribersCost[] = [];
+  for (const [name, server] of [
+    ['a node alone', node],
+    ['redis-server', redis],
+  ] as const) {
+    progress(`${count.toLocaleString('en-US')} subscribers of ${name}`);
+    const bytes = async (): Promise<number> => {
+      if (server === node) await collectGarbage(recorder);
+      return (server.pid === undefined ? undefined : processMemory(server.pid)?.now) ?? Number.NaN;
+    };
+    const sockets = await openIdle(server.port, count);
+    const before = await bytes();
+    const subscribed = sockets.map((socket) => heard(socket));
+    for (const socket of sockets) socket.write(requestOf('SUBSCRIBE', 'news'));
+    await Promise.all(subscribed);
+    const bytesEach = ((await bytes()) - before) / count;
+    const [publisher] = await openIdle(server.port, 1);
+    const times: number[] = [];
+    for (let at = 0; at < MESSAGES; at++) {
+      const all = sockets.map((socket) => heard(socket));
+      const sentMs = performance.now();
+      publisher?.write(requestOf('PUBLISH', 'news', `message ${at}`));
+      await Promise.all(all);
+      times.push(performance.now() - sentMs);
+    }
+    for (const socket of [...sockets, publisher]) socket?.destroy();
+    costs.push({ name, subscribers: count, bytesEach, allHaveItMs: median(times) });
+  }
+  stop();
+  return costs;
+}
+
+export function subscribersTable(costs: readonly SubscribersCost[]): string {
+  const rows = costs.map(({ name, subscribers, bytesEach, allHaveItMs }) => [
+    name,
+    subscribers.toLocaleString('en-US'),
+    Math.round(bytesEach).toLocaleString('en-US'),
+    allHaveItMs.toFixed(0),
+  ]);
+  return textTable(['subscribers of one channel', 'count', 'bytes each', 'ms until all have a message'], rows);
+}
+
+function heard(socket: Socket): Promise<unknown> {
+  return new Promise((resolve) => socket.once('data', resolve));
+}

@@ -1,0 +1,57 @@
+/** The keys and the traffic of a small shop, so that the console has something to show. */
+import { Redis } from 'ioredis';
+import { pause } from './processes/wait.js';
+
+const SESSIONS = 20_000;
+const BATCH = 500;
+const ROUND_MS = 10;
+
+export class Shop {
+  readonly #clients: readonly Redis[];
+  #isOpen = true;
+
+  /** It keeps one client at `port` busy, and two waiting. */
+  constructor(port: number) {
+    this.#clients = [0, 1, 2].map(() => new Redis({ port, host: '127.0.0.1' }).on('error', () => undefined));
+  }
+
+  async fill(): Promise<void> {
+    const [client] = this.#clients;
+    for (let first = 0; first < SESSIONS; first += BATCH) {
+      const ids = Array.from({ length: BATCH }, (_, at) => first + at);
+      await client.mset(ids.flatMap((id) => [`session:${id}`, JSON.stringify({ user: id, theme: 'dark' })]));
+      await client.zadd('best-sellers', ...ids.slice(0, 200).flatMap((id) => [id % 977, `product:${id}`]));
+      await client.rpush('jobs:mail', ...ids.slice(0, 30).map((id) => `welcome ${id}`));
+      await client.hset(`product:${first}`, { name: 'Teapot', price: '19.90', stock: first });
+    }
+    await client.set('page:home', '<h1>Teapots</h1>'.repeat(4000));
+    await client.xgroup('CREATE', 'orders', 'billing', '0', 'MKSTREAM');
+    for (let order = 0; order < 120; order++) await client.xadd('orders', '*', 'order', order, 'sum', '19.90');
+    await client.xreadgroup('GROUP', 'billing', 'worker-1', 'COUNT', 7, 'STREAMS', 'orders', '>');
+    await client.set('cart:42', '["milk"]');
+    const [token] = (await client.call('GET', 'cart:42', 'CONTEXT')) as [string];
+    for (const more of ['bread', 'eggs']) await client.call('SET', 'cart:42', `["milk", "${more}"]`, 'CONTEXT', token);
+  }
+
+  /** Until it is closed. Requests may fail while a node dies. */
+  async work(): Promise<void> {
+    const [client, ...workers] = this.#clients;
+    for (const worker of workers) worker.blpop('jobs:invoices', 0).catch(() => undefined);
+    for (let round = 0; this.#isOpen; round++) {
+      const session = (): string => `session:${Math.floor(SESSIONS * Math.random() ** 4)}`;
+      const visitors = Math.round(6 + 3 * Math.sin(round / 900));
+      await Promise.allSettled([
+        ...Array.from({ length: visitors }, () => client.get(session())),
+        client.set(session(), JSON.stringify({ round })),
+        client.incr('visits'),
+        client.hgetall('product:0'),
+      ]);
+      await pause(ROUND_MS);
+    }
+  }
+
+  close(): void {
+    this.#isOpen = false;
+    for (const client of this.#clients) client.disconnect();
+  }
+}

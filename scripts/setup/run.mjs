@@ -1,0 +1,27 @@
+/** `node scripts/setup/run.mjs PATH ARGUMENTS…`: installs and builds what is missing, then runs scripts/PATH.ts. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { build, ensureInstalled, ROOT, runScript, SetupError } from './setup.mjs';
+import { ensureRedisTools } from './test-tools.mjs';
+
+/** Scripts that run Redis's own programs. */
+const NEED_REDIS_TOOLS = [
+  'bench/throughput/main',
+  'verify/compare/main',
+  'bench/growth/main',
+  'bench/import-speed',
+  'bench/load/main',
+  'bench/profile/main',
+];
+
+await runScript(async () => {
+  const name = process.argv[2] ?? '';
+  if (!/^[a-z/-]+$/.test(name) || !existsSync(join(ROOT, 'scripts', `${name}.ts`))) {
+    throw new SetupError(`There is no script '${name}' in scripts/.`);
+  }
+  ensureInstalled();
+  if (NEED_REDIS_TOOLS.includes(name) || process.argv.includes('--redis')) ensureRedisTools();
+  build();
+  process.argv.splice(1, 2, join(ROOT, 'dist', 'scripts', `${name}.js`));
+  await import(`../../dist/scripts/${name}.js`);
+});

@@ -1,0 +1,208 @@
+/**
+ * Clients of strict keys. Fifty take locks by `SET NX PX`. Others move money, set and get values, and append to strings in transactions. No fault
+ * excuses anything; the simulator's checkers judge.
+ */
+import type { Redis } from 'ioredis';
+import { grouped, type Holding, sharedLocks } from '../../../test/simulation/lead-record.js';
+import {
+  type ListsUse,
+  type RegisterUse,
+  type Timed,
+  wrongLists,
+  wrongRegisters,
+} from '../../../test/simulation/one-server.js';
+import type { Prng } from '../../../test/simulation/prng.js';
+import { pause } from '../../harness/processes/wait.js';
+import type { Clients } from './clients.js';
+import { saysNothingWritten } from './errors.js';
+import { moveByExec, moveByScript } from './transfers.js';
+import type { Tally } from './workload.js';
+
+export const PREFIX = 'strict:';
+
+const LOCKERS = 50;
+const LOCKER_THINKS_MS_MAX = 400;
+const OTHERS = 12;
+const THINK_MS_MAX = 60;
+const HOLD_MS_MAX = 30;
+const LOCK_MS = 3_000;
+/** For so long after it has asked, a holder relies on its lock. The clocks of nodes may differ by the rest. */
+const SURE_MS = 2_000;
+/** After this long the clients take other strings, so that these stay short. */
+const KEYS_MS = 10_000;
+const KEYS = 4;
+const LOCKS = Array.from({ length: KEYS }, (_, at) => `${PREFIX}lock:${at}`);
+/** A missing one has no money, so the sum is 0. */
+const ACCOUNTS = Array.from({ length: 6 }, (_, at) => `${PREFIX}purse:${at}`);
+const RELEASE = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end";
+
+export class StrictWorkload {
+  readonly #lanes: Promise<unknown>;
+  readonly #holdings: (Holding & { readonly fence: number | undefined })[] = [];
+  readonly #registers: RegisterUse[] = [];
+  readonly #lists: ListsUse[] = [];
+  readonly #wrong: string[] = [];
+  #moves = 0;
+  #sums = 0;
+  #lastToken = 0;
+  #isOver = false;
+
+  /** The clients begin at once. */
+  constructor(
+    private readonly clients: Clients,
+    private readonly tally: Tally,
+    private readonly nowMs: () => number,
+    prng: Prng,
+  ) {
+    this.#lanes = Promise.all([
+      ...Array.from({ length: LOCKERS }, () => this.#lane(prng.fork(), LOCKER_THINKS_MS_MAX, [this.#lock])),
+      ...Array.from({ length: OTHERS }, () =>
+        this.#lane(prng.fork(), THINK_MS_MAX, [this.#move, this.#sum, this.#register, this.#register, this.#append]),
+      ),
+    ]);
+  }
+
+  async stop(): Promise<void> {
+    this.#isOver = true;
+    await this.#lanes;
+  }
+
+  /** How often each thing was acknowledged. */
+  done(): ReadonlyMap<string, number> {
+    const doneOf = (all: readonly Timed[]): number => all.filter(({ outcome }) => outcome === 'done').length;
+    return new Map([
+      ['locks', this.#holdings.length],
+      ['transfers', this.#moves],
+      ['sums', this.#sums],
+      ['gets and sets', doneOf(this.#registers)],
+      ['transactions that read and append', doneOf(this.#lists)],
+    ]);
+  }
+
+  /** For a cluster that has healed. */
+  async violations(): Promise<string[]> {
+    const [client] = this.clients.connected();
+    const final = new Map<string, readonly string[]>();
+    for (const key of new Set(this.#lists.flatMap(({ seen, added }) => [...seen.keys(), ...added.keys()]))) {
+      final.set(key, tokensOf(await client.get(key)));
+    }
+    this.#checkSum(await client.mget(ACCOUNTS));
+    await pause(LOCK_MS);
+    for (const key of LOCKS) if ((await client.set(key, 'last', 'NX')) === null) this.#wrong.push(`stuck: ${key}`);
+    const idle = [...this.done()].flatMap(([what, count]) => (count > 0 ? [] : `no ${what} were acknowledged`));
+    return [
+      ...this.#wrong,
+      ...sharedLocks(this.#holdings),
+      ...this.#fallingFences(),
+      ...wrongRegisters(this.#registers),
+      ...wrongLists(this.#lists, final),
+      ...idle,
+    ];
+  }
+
+  async #lane(
+    prng: Prng,
+    thinkMsMax: number,
+    acts: readonly ((client: Redis, prng: Prng) => Promise<void>)[],
+  ): Promise<void> {
+    while (!this.#isOver) {
+      await pause(prng.below(thinkMsMax));
+      const connected = this.clients.connected();
+      if (connected.length > 0) await prng.pick(acts).call(this, prng.pick(connected), prng);
+    }
+  }
+
+  async #lock(client: Redis, prng: Prng): Promise<void> {
+    const [key, value] = [prng.pick(LOCKS), this.#token()];
+    const { by, start, end, outcome, told } = await this.#timed(client, () =>
+      client.set(key, value, 'PX', LOCK_MS, 'NX'),
+    );
+    if (told === 'OK') {
+      const fence = await this.#timed(client, () => client.call('DYNAMO', 'FENCE', key, value));
+      await pause(prng.below(HOLD_MS_MAX));
+      const untilUs = Math.min(this.#nowUs, start + SURE_MS * 1000);
+      if (untilUs > end) this.#holdings.push({ key, by, fromUs: end, untilUs, fence: Number(fence.told) || undefined });
+    }
+    if (told === 'OK' || outcome === 'unknown') await this.#timed(client, () => client.eval(RELEASE, 1, key, value));
+  }
+
+  async #move(client: Redis, prng: Prng): Promise<void> {
+    const move = prng.pick([moveByExec, moveByScript]);
+    const { outcome } = await this.#timed(client, () =>
+      move(client, prng.pick(ACCOUNTS), prng.pick(ACCOUNTS), prng.between(1, 100)),
+    );
+    if (outcome === 'done') this.#moves++;
+  }
+
+  async #sum(client: Redis): Promise<void> {
+    const { told } = await this.#timed(client, () => client.mget(ACCOUNTS));
+    if (told !== undefined) this.#checkSum(told);
+  }
+
+  #checkSum(values: readonly (string | null)[]): void {
+    const sum = values.reduce((all, value) => all + Number(value), 0);
+    this.#sums++;
+    if (sum !== 0) this.#wrong.push(`wrong sum: ${sum} at ${this.#nowUs} µs`);
+  }
+
+  async #register(client: Redis, prng: Prng): Promise<void> {
+    const [key, token, writes] = [this.#key('value', prng), this.#token(), prng.chance(0.4)];
+    const ended = await this.#timed(client, () => (writes ? client.set(key, token) : client.get(key)));
+    this.#registers.push({ ...ended, key, writes, value: writes ? token : (ended.told ?? '') });
+  }
+
+  async #append(client: Redis, prng: Prng): Promise<void> {
+    const keys = [...new Set([this.#key('text', prng), this.#key('text', prng)])];
+    const added = new Map(keys.filter(() => prng.chance(0.5)).map((key) => [key, this.#token()]));
+    const commands = [
+      ...keys.map((key) => ['get', key]),
+      ...Array.from(added, ([key, token]) => ['append', key, `${token} `]),
+    ];
+    const { told, ...ended } = await this.#timed(client, async () => {
+      const replies = (await client.multi(commands).exec()) ?? [];
+      for (const [error] of replies) if (error !== null) throw error;
+      return replies;
+    });
+    this.#lists.push({ ...ended, seen: new Map(keys.map((key, at) => [key, tokensOf(told?.[at][1])])), added });
+  }
+
+  #fallingFences(): string[] {
+    const fenced = this.#holdings
+      .filter(({ fence }) => fence !== undefined)
+      .sort((one, other) => one.fromUs - other.fromUs);
+    return [...grouped(fenced, ({ key }) => key).values()].flatMap((its) =>
+      its.flatMap(({ key, fromUs, fence = 0 }, at) =>
+        fence > (its[at - 1]?.fence ?? 0) ? [] : `a lower number: ${key} at ${fromUs} µs`,
+      ),
+    );
+  }
+
+  #key(kind: string, prng: Prng): string {
+    return `${PREFIX}${kind}:${Math.floor(this.nowMs() / KEYS_MS)}:${prng.below(KEYS)}`;
+  }
+
+  #token(): string {
+    return `${++this.#lastToken}`;
+  }
+
+  async #timed<T>(client: Redis, ask: () => Promise<T>): Promise<Timed & { readonly told?: T }> {
+    const [by, start] = [`${client.options.port}`, this.#nowUs];
+    this.tally.ops++;
+    try {
+      const told = await ask();
+      return { by, start, end: this.#nowUs, outcome: 'done', told };
+    } catch (error) {
+      const message = error instanceof Error ? error.message : String(error);
+      this.tally.failed(message);
+      return { by, start, end: this.#nowUs, outcome: saysNothingWritten(message) ? 'nothing' : 'unknown' };
+    }
+  }
+
+  get #nowUs(): number {
+    return Math.round(this.nowMs() * 1000);
+  }
+}
+
+function tokensOf(text: unknown): string[] {
+  return typeof text === 'string' ? text.split(' ').slice(0, -1) : [];
+}

@@ -1,0 +1,92 @@
+/** `cartwheel export` and `cartwheel backup`: write all keys of a running cluster into an RDB file. */
+
+import { messageOf } from '../client/connection-options.js';
+import { NodeClient } from '../client/node-client.js';
+import { type Loss, RDB_VERSION } from '../datatypes/rdb/versioned-payload.js';
+import { DatabaseWatch } from '../migration/import-export/database-watch.js';
+import { KeyExport, type OnLoss } from '../migration/import-export/export-keys.js';
+import { KeyReport } from '../migration/import-export/key-report.js';
+import { writeNewFile } from '../migration/import-export/new-file.js';
+import { refuseOtherServer } from '../migration/import-export/other-server.js';
+import { ProgressLine } from '../migration/import-export/progress-line.js';
+import { countText } from '../monitoring/status/amounts.js';
+import { complain } from '../process/complain.js';
+import { EXPORT_USAGE, type FileOptions, readFileOptions } from './file-options.js';
+
+/** The reason that is printed for each key, and the label of the count. */
+const LOSS_TEXTS: Readonly<Record<Loss, readonly [reason: string, label: string]>> = {
+  'field-ttls': ['its fields lose their TTLs', 'hashes without their field TTLs (--version 7.4 keeps them)'],
+  'released-entries': [
+    'entries released by XNACK go to a consumer with an empty name',
+    'streams with released entries (--version 8 keeps them)',
+  ],
+  idempotency: ['it loses its idempotency state', 'streams without their idempotency state (--version 8 keeps it)'],
+  array: ['it is an array, and is left out', 'arrays left out (--version 8 keeps them)'],
+  siblings: ['Redis loads only the newest of its siblings', 'keys with siblings, of which Redis loads only the newest'],
+};
+
+/** Returns the exit code: 0, or 1 if there is no file or the file lacks something. */
+export async function runExport(argv: readonly string[], command: 'export' | 'backup' = 'export'): Promise<number> {
+  const warn = (text: string): void => complain(`cartwheel ${command}`, text);
+  const options = readFileOptions(argv, process.env, command);
+  if (typeof options === 'string') {
+    if (options === '') process.stdout.write(EXPORT_USAGE);
+    else warn(`${options}\n\n${EXPORT_USAGE.trimEnd()}`);
+    return options === '' ? 0 : 1;
+  }
+  let client: NodeClient | undefined;
+  try {
+    client = await NodeClient.open(options.address, undefined, options.timeoutMs);
+    return await exportFile(options, client, warn);
+  } catch (error) {
+    warn(messageOf(error));
+    return 1;
+  } finally {
+    client?.close();
+  }
+}
+
+/** As `runExport`, but by default in the oldest format that keeps the data. */
+export function runBackup(argv: readonly string[]): Promise<number> {
+  return runExport(argv, 'backup');
+}
+
+async function exportFile(options: FileOptions, client: NodeClient, warn: (text: string) => void): Promise<number> {
+  const { file, version, fitsVersion, listsAll } = options;
+  const progress = new ProgressLine(process.stderr);
+  const report = new KeyReport((line) => {
+    progress.end();
+    warn(line);
+  }, listsAll);
+  const losses = new Map<Loss, number>();
+  const onLoss: OnLoss = (db, name, loss) => {
+    losses.set(loss, (losses.get(loss) ?? 0) + 1);
+    // The newest format is that of backups, and a restore brings back all siblings.
+    if (loss !== 'siblings' || version < RDB_VERSION.redis88) report.add(db, name, LOSS_TEXTS[loss][0]);
+  };
+  const watch = await DatabaseWatch.begin(client);
+  if (watch.refusal !== undefined) {
+    await refuseOtherServer(client, options.address);
+    warn(`a flush or swap during this run would go unnoticed: ${watch.refusal}`);
+  }
+  const { keys, change } = await writeNewFile(file, async (write, overwriteStart) => {
+    const keys = new KeyExport(client, write, version, onLoss, fitsVersion ? overwriteStart : undefined);
+    await keys.run((done) => progress.show(done, `${countText(keys.written)} keys`));
+    return { keys, change: await watch.change() };
+  }).finally(() => progress.end());
+
+  report.end();
+  const print = (label: string, count: number) => process.stdout.write(`${label}: ${countText(count)}\n`);
+  for (const [loss, count] of losses) print(LOSS_TEXTS[loss][1], count);
+  if (keys.forRedis88 > 0) print('arrays and streams for which Redis must be 8.8 or later', keys.forRedis88);
+  if (fitsVersion) process.stdout.write(`the file loads in Redis ${oldestRedis(keys.neededVersion)} or later\n`);
+  print('keys written', keys.written);
+  if (change !== undefined)
+    warn(`${change} during this run, so ${file} may lack keys or have them in another database`);
+  return report.count === 0 && change === undefined ? 0 : 1;
+}
+
+function oldestRedis(version: number): string {
+  if (version <= RDB_VERSION.redis70) return '7.0';
+  return version <= RDB_VERSION.redis74 ? '7.4' : '8.8';
+}

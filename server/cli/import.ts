@@ -1,0 +1,135 @@
+/** `cartwheel import` and `cartwheel restore`: write the keys of an RDB file into a running cluster. */
+import { readdir, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { messageOf } from '../client/connection-options.js';
+import { NodeClient } from '../client/node-client.js';
+import { type FileEntry, FileParser, UnreadableFile } from '../datatypes/rdb/file-parser.js';
+import { DatabaseWatch } from '../migration/import-export/database-watch.js';
+import { type ImportCounts, KeyImport, nameOf } from '../migration/import-export/import-keys.js';
+import { KeyReport } from '../migration/import-export/key-report.js';
+import { findMissing, mayEvict } from '../migration/import-export/missing-keys.js';
+import { readEntries } from '../migration/import-export/read-file.js';
+import { countText } from '../monitoring/status/amounts.js';
+import { complain } from '../process/complain.js';
+import { type FileOptions, IMPORT_USAGE, readFileOptions } from './file-options.js';
+
+/** The labels of the counts, in the order in which they are printed. */
+const COUNT_TEXTS: readonly (readonly [name: keyof ImportCounts, text: string])[] = [
+  ['written', 'keys written'],
+  ['libraries', 'libraries of functions loaded'],
+  ['librariesKept', 'libraries of functions that were there already, with the same code'],
+  ['kept', 'keys that were there already, with the same value'],
+  ['expired', 'keys that have expired since'],
+  ['differing', 'keys that differ from the file and stay (--replace overwrites them)'],
+  ['librariesDiffering', 'libraries of functions that differ from the file and stay (--replace overwrites them)'],
+  ['ofModules', 'values of modules left out'],
+  ['refused', 'keys refused'],
+  ['librariesRefused', 'libraries of functions refused'],
+];
+
+const warn = (text: string): void => complain('cartwheel import', text);
+const print = (label: string, count: number): void => void process.stdout.write(`${label}: ${countText(count)}\n`);
+
+/** Returns the exit code: 0 if the cluster has every key as the file has it, and otherwise 1. */
+export async function runImport(argv: readonly string[]): Promise<number> {
+  const options = readFileOptions(argv, process.env, 'import');
+  if (typeof options === 'string') {
+    if (options === '') process.stdout.write(IMPORT_USAGE);
+    else warn(`${options}\n\n${IMPORT_USAGE.trimEnd()}`);
+    return options === '' ? 0 : 1;
+  }
+  let client: NodeClient | undefined;
+  try {
+    if (options.checksOnly || !options.takesDamaged) await check(options);
+    if (options.checksOnly) return 0;
+    client = await NodeClient.open(options.address, undefined, options.timeoutMs);
+    return await importFile(options, client);
+  } catch (error) {
+    warn(messageOf(error));
+    return 1;
+  } finally {
+    client?.close();
+  }
+}
+
+/** Reads the whole file, and rejects if it is damaged. With `--check` it prints what the file holds. */
+async function check({ file, checksOnly }: FileOptions): Promise<void> {
+  const parser = new FileParser(true);
+  const counts = { keys: 0, libraries: 0 };
+  const count = ({ kind }: FileEntry): void => void counts[kind === 'library' ? 'libraries' : 'keys']++;
+  try {
+    await readEntries(file, parser, count, () => 'checked');
+  } catch (error) {
+    if (!(error instanceof UnreadableFile)) throw error;
+    const hint = counts.keys + counts.libraries + parser.counted > 0 ? ' (--damaged imports the readable part)' : '';
+    throw new Error(`${file}: ${error.message}. Nothing was written${hint}`);
+  }
+  if (!checksOnly) return;
+  warnAbout(file, parser);
+  print('libraries of functions', counts.libraries);
+  print('keys', counts.keys + parser.counted);
+}
+
+/** Prints the caveats of a file that was read to its end. */
+function warnAbout(file: string, { isVerified, isAofBase }: FileParser): void {
+  if (!isVerified) warn(`${file} has no checksum, so damage inside its keys and values can not be detected`);
+  if (isAofBase)
+    warn(`${file} is the base of an append-only directory, and lacks the later writes in the .incr.aof files`);
+}
+
+/** Names the files beside the base of an append-only directory that hold later writes. */
+async function laterWrites(baseFile: string): Promise<string[]> {
+  const directory = dirname(baseFile);
+  const names = (await readdir(directory)).filter((name) => name.endsWith('.incr.aof'));
+  const sizes = await Promise.all(names.map(async (name) => (await stat(join(directory, name))).size));
+  return names.filter((_, index) => sizes[index] > 0);
+}
+
+async function importFile({ file, replaces, listsAll }: FileOptions, client: NodeClient): Promise<number> {
+  const report = new KeyReport(warn, listsAll);
+  const keys = new KeyImport(client, replaces);
+  keys.onRefused = (entry, reason) =>
+    report.add(entry.kind === 'library' ? undefined : entry.db, nameOf(entry), reason);
+  const { counts } = keys;
+  const parser = new FileParser();
+  const watch = await DatabaseWatch.begin(client);
+  const failures: unknown[] = [];
+  const fail = (error: unknown): void => void failures.push(error);
+  const status = (): string => `${countText(counts.written + counts.kept)} keys`;
+  await readEntries(file, parser, (entry) => keys.take(entry), status).catch(fail);
+  // Entries that were read before a failure are still written.
+  await keys.end().catch(fail);
+  for (const [name, text] of COUNT_TEXTS) if (counts[name] > 0 || name === 'written') print(text, counts[name]);
+  if (failures.length > 0) {
+    report.end();
+    warn(`${file}: ${failureText(failures[0], parser)}`);
+    return 1;
+  }
+  warnAbout(file, parser);
+  const later = parser.isAofBase ? await laterWrites(file) : [];
+  if (later.length > 0)
+    warn(`not imported: ${later.join(', ')}. Load the directory in redis-server, run SAVE, and import that dump`);
+  const change = await watch.change();
+  if (change !== undefined) warn(`${change} during the import: run it again`);
+  if (change !== undefined || watch.refusal !== undefined || (await mayEvict(client))) {
+    let missing = 0;
+    await findMissing(file, client, ({ db, name }) => {
+      missing++;
+      report.add(db, name, 'it is missing after the import');
+    });
+    if (missing > 0) print('keys missing after the import (refused, evicted at maxmemory, or deleted)', missing);
+  }
+  report.end();
+  if (keys.usedDatabases.length > 0) {
+    const databases = keys.usedDatabases.join(', ');
+    process.stdout.write(`databases that had keys before, of which those not in the file stay: ${databases}\n`);
+  }
+  return report.count === 0 && change === undefined && later.length === 0 ? 0 : 1;
+}
+
+function failureText(error: unknown, { isVerified }: FileParser): string {
+  if (!(error instanceof UnreadableFile))
+    return `${messageOf(error)}. The import is incomplete: run it again to resume`;
+  if (isVerified) return `${error.message}. Only the RDB part was imported`;
+  return `${error.message}. Keys and values that were written may be damaged too: no checksum confirms them`;
+}

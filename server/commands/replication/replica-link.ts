@@ -1,0 +1,176 @@
+/** Keeps a Redis replica like the cluster: after the dump file, it gets commands for each key that changes. */
+import { setTimeout } from 'node:timers/promises';
+import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
+import { CopyBook, describeKey, splitKey } from '../../migration/to-redis/copy-book.js';
+import { CopySession, type CopySource, type CopyTarget } from '../../migration/to-redis/copy-session.js';
+import { BACKLOG_KEYS_MAX, LOGGED_KEYS_MAX, REPLICA_TIMEOUT_MS } from '../../migration/to-redis/limits.js';
+import type { LongReply } from '../../migration/to-redis/long-reply.js';
+import {
+  lossText,
+  restoreCommand,
+  type SentValue,
+  type Words,
+  writingCommands,
+} from '../../migration/to-redis/read-value.js';
+import type { Server } from '../server.js';
+import type { SentFile } from './dump-reply.js';
+import { ReplicaInput } from './replica-input.js';
+
+/** Minimum time between two pings. */
+const PING_MS = 1000;
+const WATCH_MS = 1000;
+/** Minimum time between two log lines about keys that differ. */
+const LOG_MS = 60_000;
+const NO_DATABASE = -1;
+const MS_PER_SECOND = 1000;
+const RESYNC = 'any key may have changed';
+
+/** What a replica has revealed of itself. */
+export interface ReplicaKind {
+  /** `unknown`: Redis does not send its version, and 7.2 shakes hands like 7.4. */
+  readonly fieldTtls: 'yes' | 'no' | 'unknown';
+  /** Whether it finds the end of the file by a mark. */
+  readonly knowsMarks: boolean;
+  /** Whether it acknowledges every second, as after `PSYNC`. */
+  readonly acknowledges: boolean;
+}
+
+export class ReplicaLink implements CopyTarget {
+  /** A replica waits for its master to delete what has expired. */
+  readonly expiresFields = false;
+  /** No replica sends its RDB version. */
+  readonly rdbVersion = RDB_VERSION.redis70;
+  readonly input = new ReplicaInput();
+  readonly #book = new CopyBook();
+  readonly #reply: LongReply;
+  readonly #kind: ReplicaKind;
+  readonly #timeoutMs: number;
+  #session: CopySession | undefined;
+  /** When the dump file was complete. */
+  #fileSentMs: number | undefined;
+  #selected = NO_DATABASE;
+  #pingedMs = performance.now();
+
+  constructor(reply: LongReply, kind: ReplicaKind, timeoutMs: number = REPLICA_TIMEOUT_MS) {
+    this.#reply = reply;
+    this.#kind = kind;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** The fields of its line in `INFO replication`, after the address. */
+  get status(): string {
+    const state = this.#session === undefined ? 'send_bulk' : 'online';
+    const lag = Math.floor((performance.now() - this.input.receivedMs) / MS_PER_SECOND);
+    const keys = `keys_behind=${this.#session?.lag.keys ?? 0},inexact_keys=${this.#book.differenceCount}`;
+    return `state=${state},offset=${this.input.offset},lag=${lag},${keys}`;
+  }
+
+  /** Rejects when the replica is gone or silent, or needs a new dump file. `client`: the id of its connection, for the log. */
+  async run(server: Server, client: number, source: CopySource, sendFile: () => Promise<SentFile>): Promise<never> {
+    const ended = new AbortController();
+    const early = new Set<string>();
+    let fail: (reason: Error) => void = () => undefined;
+    const failed = new Promise<never>((_, reject) => {
+      fail = reject;
+    });
+    const onWrite = (name: string | undefined): void => {
+      if (name === undefined || early.size > BACKLOG_KEYS_MAX) fail(new Error(RESYNC));
+      else if (this.#session === undefined) early.add(name);
+      else this.#session.changed([name]);
+    };
+    const follow = async (): Promise<never> => {
+      await server.tracking.hear(onWrite);
+      const sent = await sendFile();
+      this.#fileSentMs = performance.now();
+      // Redis finds the mark only at the end of a read, so nothing may follow it until Redis has acknowledged the file.
+      if (this.#kind.knowsMarks) await this.input.acknowledged;
+      ended.signal.throwIfAborted();
+      const session = new CopySession(source, this, this.#book, [...sent.databases]);
+      this.#session = session;
+      session.changed([...early]);
+      early.clear();
+      return Promise.race([session.run(), this.#sendRest(session, sent).then(() => failed)]);
+    };
+    try {
+      return await Promise.race([failed, follow(), this.#watch(server, client, ended.signal)]);
+    } finally {
+      ended.abort();
+      this.#session?.close();
+      server.tracking.unhear(onWrite);
+    }
+  }
+
+  /** A ping keeps `master_link_status` up, so it is only sent after a round in which the cluster answered. */
+  async confirm(): Promise<void> {
+    for (const [key, reason] of this.#book.refused) throw new Error(`${describeKey(key)} could not be read: ${reason}`);
+    if (performance.now() - this.#pingedMs < PING_MS) return;
+    this.#pingedMs = performance.now();
+    await this.#reply.write(requestBytes(['PING']));
+  }
+
+  keys(): never {
+    throw new Error(RESYNC);
+  }
+
+  writeLibraries(payload: Buffer): Promise<void> {
+    return this.#send(0, [['FUNCTION', 'RESTORE', payload, 'FLUSH']]);
+  }
+
+  async write(db: number, name: Buffer, sent: SentValue): Promise<string | undefined> {
+    const { fieldTtls } = this.#kind;
+    const commands = writingCommands(name, sent, fieldTtls !== 'no');
+    // A replica that is too old for the second payload logs an error, and keeps the first.
+    const complete = sent.latest === undefined ? [] : [restoreCommand(name, sent.expiryMs, sent.latest)];
+    await this.#send(db, [...commands, ...complete]);
+    return lossText(sent.losses.filter((loss) => loss !== 'field-ttls' || fieldTtls !== 'yes'));
+  }
+
+  remove(db: number, name: Buffer): Promise<void> {
+    return this.#send(db, [['DEL', name]]);
+  }
+
+  /** Queues the keys that the dump file does not hold completely. */
+  async #sendRest(session: CopySession, { inexact }: SentFile): Promise<void> {
+    for (const key of inexact.keys()) {
+      const { db, name } = splitKey(key);
+      await session.enqueue(db, [name]);
+    }
+  }
+
+  /** Logs keys that differ. Rejects when the replica is gone or silent. */
+  async #watch(server: Server, client: number, signal: AbortSignal): Promise<never> {
+    let logged = { count: 0, atMs: Number.NEGATIVE_INFINITY };
+    for (;;) {
+      await setTimeout(Math.min(WATCH_MS, this.#timeoutMs), undefined, { signal, ref: false });
+      if (this.#reply.isClientGone) throw new Error('the client has gone');
+      const nowMs = performance.now();
+      const isExpected = this.#kind.acknowledges || this.#session === undefined;
+      const silentMs = nowMs - Math.max(this.input.receivedMs, this.#fileSentMs ?? nowMs);
+      if (isExpected && silentMs > this.#timeoutMs) throw new Error('the replica has stopped acknowledging');
+      const count = this.#book.differenceCount;
+      if (count === 0 || count === logged.count || nowMs - logged.atMs < LOG_MS) continue;
+      logged = { count, atMs: nowMs };
+      const examples: string[] = [];
+      for (const line of this.#book.differences()) if (examples.push(line) === LOGGED_KEYS_MAX) break;
+      server.log.warn(
+        { client, keys: count, examples: examples.join('; ') },
+        'a replica may not have an exact copy of some keys',
+      );
+    }
+  }
+
+  /** Sends the commands without others in between. */
+  #send(db: number, commands: readonly Words[]): Promise<void> {
+    const all = db === this.#selected ? commands : [['SELECT', `${db}`], ...commands];
+    this.#selected = db;
+    return this.#reply.write(Buffer.concat(all.map(requestBytes)));
+  }
+}
+
+function requestBytes(words: Words): Buffer {
+  const parts = words.flatMap((word) => {
+    const bytes = typeof word === 'string' ? Buffer.from(word) : word;
+    return [Buffer.from(`$${bytes.length}\r\n`), bytes, Buffer.from('\r\n')];
+  });
+  return Buffer.concat([Buffer.from(`*${words.length}\r\n`), ...parts]);
+}

@@ -1,0 +1,102 @@
+/**
+ * `DUMP` of a collection that is open. The node that has it open makes the payload, and answers:
+ *
+ * ```
+ *   `$` | length of the payload u32 | payload | (expiry f64 | length u32 | name) …          the fields that expire
+ *   `%` | losses, one bit for each index in `LOSSES`, u8 | payload                          for `DUMP … VERSION`
+ * ```
+ */
+
+import type { Work } from '../../cluster/collections/key-command.js';
+import type { CollectionType, Element } from '../../cluster/versioning/collection.js';
+import { elementsPayload, streamPayload } from './rdb/collection-payload.js';
+import { LOSSES, type Loss, versionedPayload } from './rdb/versioned-payload.js';
+import type { Stream } from './stream.js';
+
+/** No encoded collection and no error reply begins so. */
+export const DUMPED = 36;
+const VERSIONED = 37;
+const VERSIONED_FORM = /^dump-(\d+)$/;
+const HEADER_BYTES = 5;
+const FIELD_HEADER_BYTES = 12;
+
+export interface DumpedKey {
+  readonly payload: Buffer;
+  /** The fields of a hash that expire, by the time when they do. The payload leaves these times out. */
+  expiringFields(): ReadonlyMap<number, readonly Buffer[]>;
+}
+
+export interface VersionedKey {
+  readonly payload: Buffer;
+  readonly losses: readonly Loss[];
+}
+
+interface Open {
+  /** The object of the collection's type. */
+  readonly collection: unknown;
+  each(): Iterable<Element>;
+}
+
+/** The answer, in pieces. `form` is `dump`, or `dump-` and an RDB version. */
+export function dumpOpen(type: CollectionType, open: Open, form: string, nowMs: number): Work<Buffer[]> {
+  const version = VERSIONED_FORM.exec(form)?.[1];
+  if (version === undefined) return dumpPlain(type, open.collection, open.each());
+  return dumpVersioned(type, open, Number(version), nowMs);
+}
+
+function* dumpVersioned(type: CollectionType, open: Open, version: number, nowMs: number): Work<Buffer[]> {
+  const collection =
+    type === 'stream' ? { type, stream: open.collection as Stream } : { type, each: () => open.each() };
+  const { pieces, losses } = yield* versionedPayload(collection, version, nowMs);
+  const bits = losses.reduce((sum, loss) => sum | (1 << LOSSES.indexOf(loss)), 0);
+  return [Buffer.of(VERSIONED, bits), ...pieces];
+}
+
+/** Undefined: the answer has another form. The payload is a slice of the answer. */
+export function decodeVersioned(answer: Buffer): VersionedKey | undefined {
+  if (answer[0] !== VERSIONED) return undefined;
+  return { payload: answer.subarray(2), losses: LOSSES.filter((_loss, index) => (answer[1] >> index) & 1) };
+}
+
+function* dumpPlain(type: CollectionType, collection: unknown, elements: Iterable<Element>): Work<Buffer[]> {
+  const fields: Buffer[] = [];
+  function* noting(): Generator<Element, void> {
+    for (const element of elements) {
+      if (element.expiryMs !== 0) fields.push(encodeField(element));
+      yield element;
+    }
+  }
+  const payload = yield* type === 'stream'
+    ? streamPayload(collection as Stream)
+    : elementsPayload(type, type === 'hash' ? noting() : elements);
+  const header = Buffer.alloc(HEADER_BYTES, DUMPED);
+  header.writeUInt32LE(
+    payload.reduce((bytes, { length }) => bytes + length, 0),
+    1,
+  );
+  return [header, ...payload, ...fields];
+}
+
+function encodeField({ name, expiryMs }: Element): Buffer {
+  const bytes = Buffer.allocUnsafe(FIELD_HEADER_BYTES + name.length);
+  bytes.write(name, bytes.writeUInt32LE(name.length, bytes.writeDoubleLE(expiryMs)), 'latin1');
+  return bytes;
+}
+
+/** Its parts are slices of the answer. */
+export function decodeDumped(answer: Buffer): DumpedKey {
+  const end = HEADER_BYTES + answer.readUInt32LE(1);
+  const expiringFields = (): Map<number, Buffer[]> => {
+    const byTime = new Map<number, Buffer[]>();
+    for (let at = end; at < answer.length; ) {
+      const expiryMs = answer.readDoubleLE(at);
+      const next = at + FIELD_HEADER_BYTES + answer.readUInt32LE(at + 8);
+      const fields = byTime.get(expiryMs) ?? [];
+      fields.push(answer.subarray(at + FIELD_HEADER_BYTES, next));
+      byTime.set(expiryMs, fields);
+      at = next;
+    }
+    return byTime;
+  };
+  return { payload: answer.subarray(HEADER_BYTES, end), expiringFields };
+}

@@ -1,0 +1,92 @@
+/** Writes what `listpackElements` in `packed.ts` reads, to the byte as Redis does. A hot file. */
+import { parseInteger } from '../../../cluster/versioning/decimal.js';
+
+const HEADER_BYTES = 6;
+const ELEMENTS_MAX = 0xffff;
+const END = Buffer.of(0xff);
+const FIRST_BYTES = 256;
+/** What stands before and behind a text, or all of an integer. */
+const FRAME_BYTES_MAX = 10;
+const NINE = 57;
+/** Bytes of an integer, and the byte that stands before it. */
+const WIDTHS = [
+  [2, 0xf1],
+  [3, 0xf2],
+  [4, 0xf3],
+] as const;
+const WIDEST = 0xf4;
+
+export class ListpackWriter {
+  #elements = Buffer.allocUnsafe(FIRST_BYTES);
+  #at = 0;
+  #count = 0;
+
+  /** With its header and its end. */
+  get bytes(): number {
+    return HEADER_BYTES + this.#at + END.length;
+  }
+
+  text(value: Buffer): this {
+    const { length } = value;
+    const integer = value[0] <= NINE ? parseInteger(value) : undefined;
+    if (integer !== undefined) return this.integer(integer);
+    const to = this.#withRoom(length);
+    let at = this.#at;
+    if (length < 64) at = to.writeUInt8(0x80 | length, at);
+    else if (length < 4096) at = to.writeUInt16BE(0xe000 | length, at);
+    else at = to.writeUInt32LE(length, to.writeUInt8(0xf0, at));
+    to.set(value, at);
+    return this.#endAt(at + length);
+  }
+
+  /** Of up to 64 bits. */
+  integer(value: bigint | number): this {
+    const to = this.#withRoom(0);
+    const at = this.#at;
+    const number = Number(value);
+    if (number >= 0 && number < 128) return this.#endAt(to.writeUInt8(number, at));
+    if (fits(number, 13)) return this.#endAt(to.writeUInt16BE(0xc000 | (number & 0x1fff), at));
+    const width = WIDTHS.find(([bytes]) => fits(number, 8 * bytes));
+    to[at] = width?.[1] ?? WIDEST;
+    return this.#endAt(width ? to.writeIntLE(number, at + 1, width[0]) : to.writeBigInt64LE(BigInt(value), at + 1));
+  }
+
+  /** Writes another first element. Both it and the old one are from 0 to 127, which take as many bytes. */
+  replaceFirst(value: number): this {
+    this.#elements[0] = value;
+    return this;
+  }
+
+  finish(): Buffer {
+    const header = Buffer.allocUnsafe(HEADER_BYTES);
+    header.writeUInt32LE(this.bytes, 0);
+    header.writeUInt16LE(Math.min(this.#count, ELEMENTS_MAX), 4);
+    return Buffer.concat([header, this.#elements.subarray(0, this.#at), END]);
+  }
+
+  #withRoom(bytes: number): Buffer {
+    const needed = this.#at + bytes + FRAME_BYTES_MAX;
+    if (needed > this.#elements.length) {
+      const longer = Buffer.allocUnsafe(Math.max(needed, 2 * this.#elements.length));
+      this.#elements.copy(longer, 0, 0, this.#at);
+      this.#elements = longer;
+    }
+    return this.#elements;
+  }
+
+  /** Behind an element stands its length, for those who read backwards: seven bits a byte, the highest first. */
+  #endAt(end: number): this {
+    const length = end - this.#at;
+    const count = length <= 127 ? 1 : length < 16_383 ? 2 : length < 2_097_151 ? 3 : length < 268_435_455 ? 4 : 5;
+    for (let i = 0; i < count; i++) {
+      this.#elements[end + i] = ((length >>> (7 * (count - 1 - i))) & 127) | (i === 0 ? 0 : 128);
+    }
+    this.#at = end + count;
+    this.#count++;
+    return this;
+  }
+}
+
+function fits(value: number, bits: number): boolean {
+  return value >= -(2 ** (bits - 1)) && value < 2 ** (bits - 1);
+}

@@ -1,0 +1,53 @@
+/** Values as they are stored here, and as Redis writes them. */
+
+import { workNow } from '../../../cluster/collections/key-command.js';
+import { decodeCollection, type Element } from '../../../cluster/versioning/collection.js';
+import type { VersionedKey } from '../dumped-key.js';
+import { streamOf } from './stream-value.js';
+import { dumped, dumpedElements } from './value-payload.js';
+import { versionedPayload } from './versioned-payload.js';
+
+export interface StoredValue {
+  /** As it is stored, if it is a collection. */
+  readonly value: Buffer;
+  readonly isCollection: boolean;
+}
+
+/** What `DUMP` answers for a value at `nowMs`. */
+export function dumpedValue({ value, isCollection }: StoredValue, nowMs: number): Buffer {
+  if (!isCollection) return dumped({ type: 'string', words: [value] });
+  const { type, elements } = decodeCollection(value);
+  return dumpedElements(type, unexpired(elements, nowMs));
+}
+
+/** What `DUMP … VERSION` answers for a value at `nowMs`. */
+export function versionedValue(stored: StoredValue, version: number, nowMs: number): VersionedKey {
+  if (!stored.isCollection) return { payload: dumpedValue(stored, nowMs), losses: [] };
+  const { type, elements } = decodeCollection(stored.value);
+  const live = unexpired(elements, nowMs);
+  const collection = type === 'stream' ? { type, stream: streamOf(live) } : { type, each: () => live };
+  const { pieces, losses } = workNow(versionedPayload(collection, version, nowMs));
+  return { payload: Buffer.concat(pieces), losses };
+}
+
+/** An expired field stays in the stored value until the next write. */
+function unexpired(elements: readonly Element[], nowMs: number): readonly Element[] {
+  return elements.filter(({ expiryMs }) => expiryMs === 0 || expiryMs > nowMs);
+}
+
+/** The fields of a hash that expire, by the time when they do. `DUMP` leaves these times out. */
+export function expiringFields(
+  { value, isCollection }: StoredValue,
+  nowMs: number,
+): ReadonlyMap<number, readonly Buffer[]> {
+  const byTime = new Map<number, Buffer[]>();
+  const { type, elements } = isCollection ? decodeCollection(value) : { type: 'string', elements: [] };
+  if (type !== 'hash') return byTime;
+  for (const { name, expiryMs } of elements) {
+    if (expiryMs <= nowMs) continue;
+    const fields = byTime.get(expiryMs) ?? [];
+    fields.push(Buffer.from(name, 'latin1'));
+    byTime.set(expiryMs, fields);
+  }
+  return byTime;
+}

@@ -1,0 +1,128 @@
+/**
+ * The entries of a stream as Redis packs them: listpacks of about a hundred.
+ *
+ * ```
+ *   entries | deleted entries | fields | field … | 0                         the fields of the first entry
+ *   2 | ms | number | value … | elements before this one                     an entry with these fields; ids count from that of the first entry
+ *   0 | ms | number | fields | field | value … | elements before this one    one with others.    1 or 3: it is deleted
+ * ```
+ */
+import { parseInteger } from '../../../cluster/versioning/decimal.js';
+import type { Stream } from '../stream.js';
+import { decodeFields } from '../stream-fields.js';
+import { idOf, partsOf } from '../stream-id.js';
+import { entryFields, entryId } from '../stream-parts.js';
+import { ListpackWriter } from './listpack-writer.js';
+import { listpackElements } from './packed.js';
+import { MalformedData } from './rdb-reader.js';
+
+/** `stream-node-max-entries` and `stream-node-max-bytes` of Redis. */
+const NODE_ENTRIES_MAX = 100;
+const NODE_BYTES_MAX = 4096;
+const DELETED = 1n;
+const SAME_FIELDS = 2n;
+
+interface PackedNode {
+  /** That of its first entry. */
+  readonly id: string;
+  readonly packed: Buffer;
+}
+
+interface Unpacked {
+  readonly id: string;
+  /** Fields and values in turn. */
+  readonly words: readonly Buffer[];
+}
+
+export function* nodesOf(stream: Stream): Generator<PackedNode, void> {
+  let node: NodeWriter | undefined;
+  for (const entry of stream.from(0)) {
+    const words = decodeFields(entryFields(entry));
+    if (node?.takes(words) === false) {
+      yield node.finish();
+      node = undefined;
+    }
+    node ??= new NodeWriter(entryId(entry), words);
+    node.add(entryId(entry), words);
+  }
+  if (node !== undefined) yield node.finish();
+}
+
+class NodeWriter {
+  readonly #id: string;
+  readonly #first: readonly [ms: bigint, number: bigint];
+  readonly #fields: readonly Buffer[];
+  readonly #writer: ListpackWriter;
+  #entries = 0;
+
+  /** Of the first entry, which is still to be added. */
+  constructor(id: string, words: readonly Buffer[]) {
+    this.#id = id;
+    this.#first = partsOf(id);
+    this.#fields = words.filter((_word, at) => at % 2 === 0);
+    this.#writer = new ListpackWriter().integer(0).integer(0).integer(this.#fields.length);
+    for (const field of this.#fields) this.#writer.text(field);
+    this.#writer.integer(0);
+  }
+
+  takes(words: readonly Buffer[]): boolean {
+    const bytes = words.reduce((sum, { length }) => sum + length, 0);
+    return this.#entries < NODE_ENTRIES_MAX && this.#writer.bytes + bytes < NODE_BYTES_MAX;
+  }
+
+  add(id: string, words: readonly Buffer[]): void {
+    const to = this.#writer;
+    const fields = words.length / 2;
+    const isSame = fields === this.#fields.length && this.#fields.every((field, at) => field.equals(words[2 * at]));
+    const [ms, number] = partsOf(id);
+    to.integer(isSame ? SAME_FIELDS : 0);
+    to.integer(BigInt.asIntN(64, ms - this.#first[0])).integer(BigInt.asIntN(64, number - this.#first[1]));
+    if (!isSame) to.integer(fields);
+    for (let at = isSame ? 1 : 0; at < words.length; at += isSame ? 2 : 1) to.text(words[at]);
+    to.integer(isSame ? fields + 3 : words.length + 4);
+    this.#entries++;
+  }
+
+  finish(): PackedNode {
+    return { id: this.#id, packed: this.#writer.replaceFirst(this.#entries).finish() };
+  }
+}
+
+/** The entries of a node that are not deleted. Throws `MalformedData`. */
+export function* nodeEntries(firstId: string, packed: Buffer): Generator<Unpacked, void> {
+  if (firstId.length !== 16) throw new MalformedData('a node of a stream has no id');
+  const [firstMs, firstNumber] = partsOf(firstId);
+  const elements = listpackElements(packed);
+  let at = 0;
+  const take = (): Buffer => {
+    const element = elements[at++];
+    if (element === undefined) throw new MalformedData('a node of a stream is cut off');
+    return element;
+  };
+  const integer = (): bigint => {
+    const value = parseInteger(take());
+    if (value === undefined) throw new MalformedData('a node of a stream lacks a number');
+    return value;
+  };
+  const several = (count: bigint): Buffer[] => {
+    const from = at;
+    at += Number(count);
+    if (count < 0n || at > elements.length) throw new MalformedData('a node of a stream is cut off');
+    return elements.slice(from, at);
+  };
+  let left = integer();
+  const deleted = integer();
+  const fields = several(integer());
+  integer();
+  for (left += deleted; left > 0n; left--) {
+    const flags = integer();
+    const ms = BigInt.asUintN(64, firstMs + integer());
+    const id = idOf(ms, BigInt.asUintN(64, firstNumber + integer()));
+    const isSame = (flags & SAME_FIELDS) !== 0n;
+    const words = isSame ? [] : several(2n * integer());
+    if (isSame) for (const field of fields) words.push(field, take());
+    integer();
+    if ((flags & DELETED) === 0n) yield { id, words };
+  }
+  if (at !== elements.length) throw new MalformedData('elements follow the entries of a stream');
+}

@@ -1,0 +1,107 @@
+/** Writes streams in the layout that `stream-value.ts` describes. */
+
+import type { Work } from '../../../cluster/collections/key-command.js';
+import { type Consumer, deliveries } from '../pending-entry.js';
+import { Ranked } from '../ranked.js';
+import type { Stream } from '../stream.js';
+import type { Group } from '../stream-group.js';
+import { partsOf } from '../stream-id.js';
+import { eachOf } from '../work.js';
+import { PayloadWriter } from './payload-writer.js';
+import { encodeLength, longLength } from './rdb-writer.js';
+import { nodesOf } from './stream-nodes.js';
+import { NODES_A_STEP, streamVersion, UNKNOWN } from './stream-value.js';
+import type { ValueForm } from './value-form.js';
+
+export type StreamFormat = 'redis70' | 'redis72' | 'redis88';
+
+export const STREAM_FORMS: Readonly<Record<StreamFormat, ValueForm>> = {
+  redis70: { type: 19, version: 10 },
+  redis72: { type: 21, version: 11 },
+  redis88: { type: 27, version: 14 },
+};
+const NEVER_ACTIVE = Buffer.alloc(8, 0xff);
+
+/** Returns consecutive pieces. Equal streams give equal bytes. */
+export function* writeStream(stream: Stream, form: ValueForm, nowMs: number): Work<readonly Buffer[]> {
+  const version = streamVersion(form);
+  const to = new PayloadWriter();
+  let nodes = 0;
+  for (const { id, packed } of nodesOf(stream)) {
+    to.text(id);
+    to.string(packed);
+    if (++nodes % NODES_A_STEP === 0) yield;
+  }
+  to.length(stream.length);
+  for (const id of [stream.lastId, stream.firstId, stream.deletedId]) to.raw(idParts(id));
+  to.raw(longLength(BigInt(stream.added)));
+  const groups = stream.groups();
+  to.length(groups.length);
+  for (const group of groups) yield* writeGroup(to, group, version);
+  if (version >= 4) yield* writeProducers(to, stream, nowMs);
+  return [encodeLength(nodes), ...to.pieces];
+}
+
+function* writeGroup(to: PayloadWriter, group: Group, version: number): Work<void> {
+  const { entriesRead } = group;
+  const consumers = version >= 5 ? group.consumers() : owners(group);
+  to.text(group.name);
+  to.raw(idParts(group.lastId));
+  to.raw(longLength(entriesRead === undefined ? UNKNOWN : BigInt(entriesRead)));
+  to.length(group.pending.size);
+  yield* eachOf(group.pending, ({ id, consumer, deliveredMs, count }) => {
+    to.raw(Buffer.from(id, 'latin1'));
+    to.raw(time(consumer ? deliveredMs : 0));
+    to.raw(longLength(deliveries(count)));
+  });
+  to.length(consumers.length);
+  for (const { name, seenMs, activeMs, pending } of consumers) {
+    to.text(name);
+    to.raw(time(seenMs));
+    if (version >= 3) to.raw(activeMs === 0 ? NEVER_ACTIVE : time(activeMs));
+    to.length(pending.size);
+    yield* eachOf(pending, ({ id }) => to.raw(Buffer.from(id, 'latin1')));
+  }
+  if (version < 5) return;
+  to.length(group.delivered.released);
+  yield* eachOf(group.delivered, ({ id, consumer }) => {
+    if (consumer === undefined) to.raw(Buffer.from(id, 'latin1'));
+  });
+}
+
+/** Redis before 8.8 rejects a pending entry without an owner, so released entries go to a consumer with an empty name. */
+function owners(group: Group): readonly Consumer[] {
+  const consumers = group.consumers();
+  if (group.delivered.released === 0) return consumers;
+  const others = consumers.filter(({ name }) => name !== '');
+  const pending = new Ranked([...group.pending].filter(({ consumer }) => (consumer?.name ?? '') === ''));
+  const { seenMs = 0, activeMs = 0 } = group.consumer('') ?? {};
+  return [{ name: '', seenMs, activeMs, pending }, ...others];
+}
+
+function* writeProducers(to: PayloadWriter, { producers, namings }: Stream, nowMs: number): Work<void> {
+  const records = producers.records(nowMs);
+  to.length(producers.settings.durationSeconds);
+  to.length(producers.settings.namesMax);
+  to.length(records.length);
+  for (const { producer, entries } of records) {
+    to.text(producer);
+    to.length(entries.length);
+    yield* eachOf(entries, ({ name, id }) => {
+      to.text(name);
+      to.raw(idParts(id));
+    });
+  }
+  to.raw(longLength(BigInt(namings.first)));
+  to.raw(longLength(BigInt(namings.again)));
+}
+
+function time(ms: number): Buffer {
+  const bytes = Buffer.allocUnsafe(8);
+  bytes.writeBigUInt64LE(BigInt(ms));
+  return bytes;
+}
+
+function idParts(id: string): Buffer {
+  return Buffer.concat(partsOf(id).map(longLength));
+}

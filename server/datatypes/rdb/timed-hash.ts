@@ -1,0 +1,113 @@
+/**
+ * Hashes with fields that expire, in RDB files. All times are in ms since 1970.
+ *
+ * ```
+ *   22   count | (expiry, a length; 0: never | field | value) …                           candidates of Redis 7.4
+ *   23   listpack of field, value and expiry in turn                                      the same
+ *   24   lowest expiry u64 | count | (expiry - lowest + 1; 0: never | field | value) …    Redis from 7.4 on
+ *   25   lowest expiry u64 | listpack as in 23                                            the same
+ *   22   count | (field | value | expiry i64; -1: never) …                                Valkey from 9.0 on
+ * ```
+ */
+import type { Element } from '../../../cluster/versioning/collection.js';
+import { listpackElements } from './packed.js';
+import type { PayloadWriter } from './payload-writer.js';
+import { MalformedData, type RdbReader } from './rdb-reader.js';
+import { encodeLength, longLength } from './rdb-writer.js';
+import { isOfValkey, type ValueForm } from './value-form.js';
+
+interface TimedField {
+  readonly name: Buffer;
+  readonly value: Buffer;
+  /** Absolute, ms; 0: never. */
+  readonly expiryMs: number;
+}
+
+interface Shape {
+  /** The lowest expiry stands before the fields. */
+  readonly hasLowest: boolean;
+  readonly isPacked: boolean;
+}
+
+const SHAPES: ReadonlyMap<number, Shape> = new Map([
+  [22, { hasLowest: false, isPacked: false }],
+  [23, { hasLowest: false, isPacked: true }],
+  [24, { hasLowest: true, isPacked: false }],
+  [25, { hasLowest: true, isPacked: true }],
+]);
+const VALKEY_HASH = 22;
+/** The type that is written, and the first RDB version that has it. */
+export const TIMED_HASH: ValueForm = { type: 24, version: 12 };
+const TIME_BYTES = 8;
+/** Redis has no later ones either. */
+const EXPIRY_MS_MAX = 2 ** 48 - 1;
+
+export function isTimedHash(form: ValueForm): boolean {
+  return isOfValkey(form) ? form.type === VALKEY_HASH : SHAPES.has(form.type);
+}
+
+/** The fields, a few at a time, as they are read. */
+export function* timedFields(reader: RdbReader, form: ValueForm): Generator<readonly TimedField[], void> {
+  if (isOfValkey(form)) {
+    for (let left = reader.length(); left > 0; left--) {
+      const [name, value] = [reader.string(), reader.string()];
+      const expiryMs = Number(reader.take(TIME_BYTES).readBigInt64LE());
+      yield [{ name, value, expiryMs: expiryMs < 0 ? 0 : allowed(Math.max(1, expiryMs)) }];
+    }
+    return;
+  }
+  const { hasLowest, isPacked } = SHAPES.get(form.type) as Shape;
+  const lowestMs = hasLowest ? Number(reader.take(TIME_BYTES).readBigUInt64LE()) : 1;
+  if (isPacked) {
+    yield triplets(listpackElements(reader.string()));
+    return;
+  }
+  for (let left = reader.length(); left > 0; left--) {
+    const ttl = reader.length();
+    const expiryMs = ttl === 0 ? 0 : allowed(lowestMs + ttl - 1);
+    yield [{ name: reader.string(), value: reader.string(), expiryMs }];
+  }
+}
+
+export function skipTimedHash(reader: RdbReader, form: ValueForm): void {
+  const shape = isOfValkey(form) ? undefined : SHAPES.get(form.type);
+  if (shape?.hasLowest === true) reader.skip(TIME_BYTES);
+  if (shape?.isPacked === true) {
+    reader.skipString();
+    return;
+  }
+  for (let left = reader.length(); left > 0; left--) {
+    if (shape !== undefined) reader.length();
+    reader.skipString();
+    reader.skipString();
+    if (shape === undefined) reader.skip(TIME_BYTES);
+  }
+}
+
+/** The type byte and header of a hash whose first field to expire does so at `lowestMs`. */
+export function timedHashHeader(count: number, lowestMs: number): Buffer[] {
+  const lowest = Buffer.alloc(TIME_BYTES);
+  lowest.writeBigUInt64LE(BigInt(lowestMs));
+  return [Buffer.of(TIMED_HASH.type), lowest, encodeLength(count)];
+}
+
+export function writeTimedField(to: PayloadWriter, { name, value, expiryMs }: Element, lowestMs: number): void {
+  to.raw(longLength(BigInt(expiryMs === 0 ? 0 : expiryMs - lowestMs + 1)));
+  to.text(name);
+  to.string(value);
+}
+
+function triplets(elements: readonly Buffer[]): TimedField[] {
+  if (elements.length % 3 !== 0) throw new MalformedData('a field has no expiry');
+  const fields: TimedField[] = [];
+  for (let at = 0; at < elements.length; at += 3) {
+    const expiryMs = allowed(Number(elements[at + 2].toString('latin1')));
+    fields.push({ name: elements[at], value: elements[at + 1], expiryMs });
+  }
+  return fields;
+}
+
+function allowed(expiryMs: number): number {
+  if (!Number.isInteger(expiryMs) || expiryMs < 0) throw new MalformedData('the expiry of a field is no time');
+  return Math.min(expiryMs, EXPIRY_MS_MAX);
+}

@@ -1,0 +1,225 @@
+/** The types of values in RDB files, and how the bytes of most are laid out. */
+
+import { workNow } from '../../../cluster/collections/key-command.js';
+import type { CollectionType } from '../../../cluster/versioning/collection.js';
+import { ARRAY_FORM, arrayElements, isArray, skipArray } from './array-value.js';
+import { NameSet } from './name-set.js';
+import { intsetElements, listpackElements, ziplistElements, zipmapElements } from './packed.js';
+import { MalformedData, type RdbReader } from './rdb-reader.js';
+import { readingStream, skipStream, streamVersion } from './stream-value.js';
+import { isTimedHash, skipTimedHash, timedFields } from './timed-hash.js';
+import type { ValueForm } from './value-form.js';
+
+/** A value: a string alone; members of a set; fields and values in turn; members and scores (8 bytes, as stored) in turn;
+ * names and values of the elements of a stream or an array in turn. */
+export interface RdbValue {
+  readonly type: 'string' | CollectionType;
+  readonly words: readonly Buffer[];
+  /** For each field of a hash, when it expires: absolute, in ms; 0: never. Undefined: none does. */
+  readonly expiriesMs?: readonly number[];
+}
+
+interface Part {
+  read(reader: RdbReader): Buffer;
+  skip(reader: RdbReader): void;
+}
+
+interface Layout {
+  readonly type: RdbValue['type'];
+  /** What each item consists of. */
+  readonly item: readonly Part[];
+  /** The number of items stands before them. If not, there is one. */
+  readonly isCounted: boolean;
+  /** For items that hold several elements in one string. */
+  readonly unpack?: (parts: readonly Buffer[]) => Buffer[];
+}
+
+const STRING: Part = { read: (reader) => reader.string(), skip: (reader) => reader.skipString() };
+const SCORE: Part = { read: (reader) => reader.take(8), skip: (reader) => reader.skip(8) };
+/** A score as text behind its length. Three lengths stand for what is no text. */
+const SCORE_TEXT: Part = {
+  read(reader) {
+    const length = reader.byte();
+    const special = { 253: Number.NaN, 254: Number.POSITIVE_INFINITY, 255: Number.NEGATIVE_INFINITY }[length];
+    return score(special ?? Number(reader.take(length).toString('latin1')));
+  },
+  skip(reader) {
+    const length = reader.byte();
+    if (length < 253) reader.skip(length);
+  },
+};
+/** Whether a node of a list is one long element or a listpack of some. */
+const CONTAINER: Part = {
+  read: (reader) => Buffer.of(reader.length()),
+  skip: (reader) => void reader.length(),
+};
+const ONE_ELEMENT = 1;
+
+const packed = (type: CollectionType, elements: (bytes: Buffer) => Buffer[], isCounted = false): Layout => ({
+  type,
+  item: [STRING],
+  isCounted,
+  unpack: ([bytes = Buffer.alloc(0)]) => (type === 'zset' ? withScores(elements(bytes)) : elements(bytes)),
+});
+
+const TYPE_STRING = 0;
+/** Types that Redis 7.0 reads, but for arrays. It keeps them in the form that suits the value. */
+export const WRITTEN_TYPES: Readonly<Record<RdbValue['type'], number>> = {
+  string: 0,
+  list: 1,
+  set: 2,
+  hash: 4,
+  zset: 5,
+  stream: 19,
+  array: ARRAY_FORM.type,
+};
+
+const LAYOUTS: ReadonlyMap<number, Layout> = new Map([
+  [TYPE_STRING, { type: 'string', item: [STRING], isCounted: false }],
+  [1, { type: 'list', item: [STRING], isCounted: true }],
+  [2, { type: 'set', item: [STRING], isCounted: true }],
+  [3, { type: 'zset', item: [STRING, SCORE_TEXT], isCounted: true }],
+  [4, { type: 'hash', item: [STRING, STRING], isCounted: true }],
+  [5, { type: 'zset', item: [STRING, SCORE], isCounted: true }],
+  [9, packed('hash', zipmapElements)],
+  [10, packed('list', ziplistElements)],
+  [11, packed('set', intsetElements)],
+  [12, packed('zset', ziplistElements)],
+  [13, packed('hash', ziplistElements)],
+  [14, packed('list', ziplistElements, true)],
+  [16, packed('hash', listpackElements)],
+  [17, packed('zset', listpackElements)],
+  [
+    18,
+    {
+      type: 'list',
+      item: [CONTAINER, STRING],
+      isCounted: true,
+      unpack: ([container, bytes = Buffer.alloc(0)]) =>
+        container?.[0] === ONE_ELEMENT ? [bytes] : listpackElements(bytes),
+    },
+  ],
+  [20, packed('set', listpackElements)],
+]);
+
+export class UnknownType extends MalformedData {
+  constructor({ type }: ValueForm) {
+    super(`values of type ${type} are not known: neither Redis up to 8.8 nor Valkey up to 9.1 writes them`);
+  }
+}
+
+/** Whether values of this type can be read here. */
+export function isKnown(form: ValueForm): boolean {
+  return streamVersion(form) > 0 || isTimedHash(form) || isArray(form) || LAYOUTS.has(form.type);
+}
+
+export function readValue(reader: RdbReader, form: ValueForm): RdbValue {
+  const version = streamVersion(form);
+  if (version > 0) {
+    const elements = workNow(readingStream(reader, version)).elements();
+    return { type: 'stream', words: elements.flatMap(({ name, value }) => [Buffer.from(name, 'latin1'), value]) };
+  }
+  const type = typeOf(form);
+  const check = new WordCheck(type);
+  const words: Buffer[] = [];
+  const expiriesMs: number[] = [];
+  for (const some of partsOf(reader, form)) {
+    check.take(some.words);
+    for (const word of some.words) words.push(word);
+    for (const expiryMs of some.expiriesMs ?? []) expiriesMs.push(expiryMs);
+  }
+  check.end();
+  return expiriesMs.some((expiryMs) => expiryMs > 0) ? { type, words, expiriesMs } : { type, words };
+}
+
+/** A value that is no stream, a few words at a time, as they are read. */
+export function* partsOf(reader: RdbReader, form: ValueForm): Generator<Omit<RdbValue, 'type'>, void> {
+  if (isTimedHash(form)) {
+    for (const fields of timedFields(reader, form)) {
+      yield {
+        words: fields.flatMap(({ name, value }) => [name, value]),
+        expiriesMs: fields.map(({ expiryMs }) => expiryMs),
+      };
+    }
+    return;
+  }
+  if (isArray(form)) {
+    for (const words of arrayElements(reader)) yield { words };
+    return;
+  }
+  const { item, isCounted, unpack } = layoutOf(form);
+  for (let left = isCounted ? reader.length() : 1; left > 0; left--) {
+    const parts = item.map((part) => part.read(reader));
+    yield { words: unpack?.(parts) ?? parts };
+  }
+}
+
+export function typeOf(form: ValueForm): RdbValue['type'] {
+  if (streamVersion(form) > 0) return 'stream';
+  if (isArray(form)) return 'array';
+  return isTimedHash(form) ? 'hash' : layoutOf(form).type;
+}
+
+export function skipValue(reader: RdbReader, form: ValueForm): void {
+  const version = streamVersion(form);
+  if (version > 0) {
+    skipStream(reader, version);
+  } else if (isTimedHash(form)) {
+    skipTimedHash(reader, form);
+  } else if (isArray(form)) {
+    skipArray(reader);
+  } else {
+    const { item, isCounted } = layoutOf(form);
+    for (let left = isCounted ? reader.length() : 1; left > 0; left--) for (const part of item) part.skip(reader);
+  }
+}
+
+function layoutOf(form: ValueForm): Layout {
+  const layout = LAYOUTS.get(form.type);
+  if (layout === undefined) throw new UnknownType(form);
+  return layout;
+}
+
+/** Looks at the words of a value that is no stream, as `partsOf` gives them. Throws `MalformedData`. */
+export class WordCheck {
+  readonly #type: RdbValue['type'];
+  readonly #names = new NameSet();
+  #isEmpty = true;
+
+  constructor(type: RdbValue['type']) {
+    this.#type = type;
+  }
+
+  take(words: readonly Buffer[]): void {
+    const type = this.#type;
+    this.#isEmpty &&= words.length === 0;
+    if (type !== 'hash' && type !== 'zset' && type !== 'array') return;
+    if (words.length % 2 !== 0) throw new MalformedData('an element has no value');
+    for (let at = 0; at < words.length; at += 2) {
+      if (!this.#names.add(words[at])) throw new MalformedData('an element is there twice');
+      if (type === 'zset' && Number.isNaN(words[at + 1].readDoubleLE()))
+        throw new MalformedData('a score is no number');
+    }
+  }
+
+  end(): void {
+    if (this.#isEmpty) throw new MalformedData('a collection is empty');
+  }
+}
+
+/** Packed scores are texts. */
+function withScores(elements: readonly Buffer[]): Buffer[] {
+  return elements.map((element, at) => (at % 2 === 0 ? element : score(scoreIn(element.toString('latin1')))));
+}
+
+function scoreIn(text: string): number {
+  const infinite = /^([+-]?)inf$/i.exec(text);
+  if (infinite !== null) return infinite[1] === '-' ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
+  return text === '' ? Number.NaN : Number(text);
+}
+
+function score(value: number): Buffer {
+  const bytes = Buffer.alloc(8);
+  bytes.writeDoubleLE(value);
+  return bytes;
+}

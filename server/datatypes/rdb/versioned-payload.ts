@@ -1,0 +1,70 @@
+/** Payloads that carry as much of a collection as a given RDB version can, and report what they omit. */
+
+import type { Work } from '../../../cluster/collections/key-command.js';
+import type { CollectionType, Element } from '../../../cluster/versioning/collection.js';
+import type { Stream } from '../stream.js';
+import { eachOf } from '../work.js';
+import { ARRAY_FORM } from './array-value.js';
+import { elementsPayload, streamPayload } from './collection-payload.js';
+import { sealing } from './payload.js';
+import { PayloadWriter } from './payload-writer.js';
+import { TIMED_HASH, timedHashHeader, writeTimedField } from './timed-hash.js';
+
+/** The RDB versions of Redis 7.0, 7.4 and 8.8. */
+export const RDB_VERSION = { redis70: 10, redis74: 12, redis88: 14 } as const;
+
+/** What an RDB version may be unable to carry. Nodes exchange the indexes, so the list is append-only. */
+export const LOSSES = ['field-ttls', 'released-entries', 'idempotency', 'array', 'siblings'] as const;
+export type Loss = (typeof LOSSES)[number];
+
+export interface VersionedPayload {
+  /** Consecutive pieces. An array that the version lacks is still there, in the format of Redis 8.8. */
+  readonly pieces: readonly Buffer[];
+  readonly losses: readonly Loss[];
+}
+
+export type OpenCollection =
+  | { readonly type: 'stream'; readonly stream: Stream }
+  | { readonly type: Exclude<CollectionType, 'stream'>; readonly each: () => Iterable<Element> };
+
+/** Uses the oldest format that loses nothing, or else the newest that `version` allows. */
+export function* versionedPayload(collection: OpenCollection, version: number, nowMs: number): Work<VersionedPayload> {
+  if (collection.type === 'stream') return yield* versionedStream(collection.stream, version, nowMs);
+  const { type, each } = collection;
+  if (type === 'hash') return yield* versionedHash(each, version);
+  const isLost = type === 'array' && version < ARRAY_FORM.version;
+  return { pieces: yield* elementsPayload(type, each()), losses: isLost ? ['array'] : [] };
+}
+
+function* versionedHash(each: () => Iterable<Element>, version: number): Work<VersionedPayload> {
+  let count = 0;
+  let lowestMs = Number.POSITIVE_INFINITY;
+  yield* eachOf(each(), ({ expiryMs }) => {
+    count++;
+    if (expiryMs !== 0) lowestMs = Math.min(lowestMs, expiryMs);
+  });
+  const hasTtls = Number.isFinite(lowestMs);
+  if (!hasTtls || version < TIMED_HASH.version) {
+    return { pieces: yield* elementsPayload('hash', each()), losses: hasTtls ? ['field-ttls'] : [] };
+  }
+  const to = new PayloadWriter();
+  yield* eachOf(each(), (field) => writeTimedField(to, field, lowestMs));
+  return {
+    pieces: yield* sealing([...timedHashHeader(count, lowestMs), ...to.pieces], TIMED_HASH.version),
+    losses: [],
+  };
+}
+
+function* versionedStream(stream: Stream, version: number, nowMs: number): Work<VersionedPayload> {
+  const groups = stream.groups();
+  const recent: Loss[] = [];
+  if (groups.some(({ delivered }) => delivered.released > 0)) recent.push('released-entries');
+  if (stream.producers.hasState(nowMs)) recent.push('idempotency');
+  const needsLatest = recent.length > 0 || stream.namings.first > 0;
+  if (needsLatest && version >= RDB_VERSION.redis88) {
+    return { pieces: yield* streamPayload(stream, 'redis88', nowMs), losses: [] };
+  }
+  // Redis 7.2 added the time at which a consumer was last active.
+  const format = groups.length > 0 && version >= RDB_VERSION.redis74 ? 'redis72' : 'redis70';
+  return { pieces: yield* streamPayload(stream, format), losses: recent };
+}

@@ -1,0 +1,45 @@
+/** Fields and values of an entry, one after the other, are kept as the reply that shows them. */
+import { allocBytes, copyBytes } from '../../cluster/bytes/short-bytes.js';
+
+const [CARRIAGE_RETURN, LINE_FEED, ARRAY, BULK, ZERO] = [13, 10, 42, 36, 48];
+
+/** `room`: how many bytes are left free before them. */
+export function encodeFields(words: readonly Buffer[], room: number): Buffer {
+  let size = room + lineBytes(words.length);
+  for (const { length } of words) size += lineBytes(length) + length + 2;
+  const bytes = allocBytes(size);
+  let at = writeLine(bytes, room, ARRAY, words.length);
+  for (const word of words)
+    at = endLine(bytes, copyBytes(word, 0, word.length, bytes, writeLine(bytes, at, BULK, word.length)));
+  return bytes;
+}
+
+/** The length of a line with a type and this count. */
+function lineBytes(count: number): number {
+  return count < 10 ? 4 : 1 + lineBytes((count / 10) | 0);
+}
+
+function writeLine(bytes: Buffer, start: number, type: number, count: number): number {
+  const end = start + lineBytes(count) - 2;
+  bytes[start] = type;
+  for (let at = end - 1, rest = count; at > start; at--, rest = (rest / 10) | 0) bytes[at] = ZERO + (rest % 10);
+  return endLine(bytes, end);
+}
+
+function endLine(bytes: Buffer, at: number): number {
+  bytes[at] = CARRIAGE_RETURN;
+  bytes[at + 1] = LINE_FEED;
+  return at + 2;
+}
+
+/** Slices of the reply. */
+export function decodeFields(reply: Buffer): Buffer[] {
+  const words: Buffer[] = [];
+  for (let at = reply.indexOf(CARRIAGE_RETURN) + 2; at < reply.length; ) {
+    let length = 0;
+    while (++at < reply.length && reply[at] !== CARRIAGE_RETURN) length = 10 * length + reply[at] - ZERO;
+    words.push(reply.subarray(at + 2, at + 2 + length));
+    at += length + 4;
+  }
+  return words;
+}

@@ -1,0 +1,67 @@
+/** Sends commands of the source to a node as one transaction, and finds those whose result can't be trusted. */
+import type { NodeClient, NodeReply } from '../../client/node-client.js';
+import { mayHaveExpired, type Probe } from './expiry-guard.js';
+import type { PlacedKey } from './touched-keys.js';
+
+/** A command of the source, ready to be sent. */
+export interface PlannedCommand {
+  /** In lower case. */
+  readonly name: string;
+  readonly bytes: Buffer;
+  readonly db: number;
+  readonly keys: readonly PlacedKey[];
+  /** Sent before it; see `ExpiryGuard`. */
+  readonly probes: readonly Probe[];
+}
+
+/** The source propagates these only if they took effect, so a reply of 0 shows a difference. */
+const CHANGES_TTL: readonly string[] = ['pexpireat', 'expireat', 'pexpire', 'expire', 'persist'];
+const UNKNOWN_COMMAND = /^ERR unknown (?:sub)?command/;
+
+export interface BatchOutcome {
+  /** Commands that failed, may not have run, or may have run on an expired value. */
+  readonly failed: ReadonlySet<PlannedCommand>;
+  /** The names of those that the node does not know. */
+  readonly unknown: readonly string[];
+}
+
+/** Never rejects: a lost connection fails every command. `commands` must not be empty. */
+export async function runBatch(client: NodeClient, commands: readonly PlannedCommand[]): Promise<BatchOutcome> {
+  const isTransaction = commands.length > 1 || commands[0].probes.length > 0;
+  let { db } = commands[0];
+  // The connection is shared, so its database is unknown.
+  const opening = [client.ask('SELECT', `${db}`), ...(isTransaction ? [client.ask('MULTI')] : [])];
+  const sent: Promise<NodeReply>[] = [];
+  const positions = commands.map((command) => {
+    if (command.db !== db) sent.push(client.ask('SELECT', `${command.db}`));
+    db = command.db;
+    for (const probe of command.probes) sent.push(client.ask(...probe));
+    return sent.push(client.pass(command.bytes)) - 1;
+  });
+  const closing = isTransaction ? client.ask('EXEC') : undefined;
+  const answers = await Promise.all([Promise.all(sent), closing, ...opening]).catch(() => undefined);
+  if (answers === undefined) return { failed: new Set(commands), unknown: [] };
+  const [queued, executed] = answers;
+  const replies = isTransaction ? executed : queued;
+  const nowMs = Date.now();
+  const failed = commands.filter(
+    (command, at) => !Array.isArray(replies) || isFailure(command, replies, positions[at], nowMs),
+  );
+  const unknown = failed.length === 0 ? [] : commands.filter((_, at) => isUnknown(queued[positions[at]]));
+  return { failed: new Set(failed), unknown: unknown.map(({ name }) => name) };
+}
+
+function isFailure(
+  { name, probes }: PlannedCommand,
+  replies: readonly NodeReply[],
+  at: number,
+  nowMs: number,
+): boolean {
+  const reply = replies[at];
+  if (reply instanceof Error || (reply === 0 && CHANGES_TTL.includes(name))) return true;
+  return probes.some((_, index) => mayHaveExpired(replies[at - 1 - index], nowMs));
+}
+
+function isUnknown(reply: NodeReply): boolean {
+  return reply instanceof Error && UNKNOWN_COMMAND.test(reply.message);
+}

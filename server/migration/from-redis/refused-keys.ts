@@ -1,0 +1,85 @@
+/** The keys of the source that the cluster did not accept. While there are any, the copy is incomplete. */
+
+import { countText } from '../../monitoring/status/amounts.js';
+import { shownName } from '../import-export/key-report.js';
+import { Unfollowable } from './fault.js';
+import type { RefusedNote } from './following.js';
+import { FUNCTIONS, keyId, keyOfId, type PlacedKey } from './touched-keys.js';
+
+const KEYS_MAX = 100_000;
+/** The note goes to every node every few seconds, so it names few keys. With more, a restart copies everything again. */
+const NOTED_KEYS_MAX = 20;
+const NOTED_ID_CHARS_MAX = 1024;
+const FIRST_RETRY_MS = 5000;
+const RETRY_MS_MAX = 600_000;
+
+export class RefusedKeys {
+  readonly #entries = new Map<string, { readonly reason: string }>();
+  #retryAtMs = 0;
+  #retryMs = FIRST_RETRY_MS;
+
+  /** `note`: what an earlier run left. Its keys are due for a retry at once. */
+  constructor(note?: RefusedNote) {
+    for (const [id, reason] of note?.keys ?? []) this.#entries.set(id, { reason });
+  }
+
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  get note(): RefusedNote | undefined {
+    if (this.size === 0) return undefined;
+    const keys: [string, string][] = [];
+    for (const [id, { reason }] of this.#entries) {
+      if (id.length <= NOTED_ID_CHARS_MAX && keys.push([id, reason]) === NOTED_KEYS_MAX) break;
+    }
+    return { count: this.size, keys };
+  }
+
+  /** One line that names the first key. Undefined: there is none. */
+  get summary(): string | undefined {
+    const [first] = this.lines();
+    return first && `keys refused: ${countText(this.size)}, such as ${first}`;
+  }
+
+  /** Each key with its reason. */
+  *lines(): Generator<string, void> {
+    for (const [id, { reason }] of this.#entries) yield refusalText(id, reason);
+  }
+
+  has(key: PlacedKey): boolean {
+    return this.size > 0 && this.#entries.has(keyId(key));
+  }
+
+  /** Throws `Unfollowable` if there are too many to track. */
+  add(key: PlacedKey, reason: string): void {
+    this.#entries.set(keyId(key), { reason });
+    if (this.size > KEYS_MAX) throw new Unfollowable(`too many ${this.summary}`);
+  }
+
+  /** Runs `write`, which adds the keys that are refused again, and then forgets the others. Forgets none if it rejects. */
+  async rewrite(keys: readonly PlacedKey[], write: () => Promise<void>): Promise<void> {
+    const before = keys.map(keyId).map((id) => [id, this.#entries.get(id)] as const);
+    await write();
+    for (const [id, entry] of before) if (this.#entries.get(id) === entry) this.#entries.delete(id);
+  }
+
+  /** The keys to retry now, with exponential backoff. */
+  takeDue(nowMs: number): PlacedKey[] {
+    if (this.size === 0) this.#retryMs = FIRST_RETRY_MS;
+    else if (nowMs < this.#retryAtMs) return [];
+    this.#retryAtMs = nowMs + this.#retryMs;
+    this.#retryMs = Math.min(RETRY_MS_MAX, 2 * this.#retryMs);
+    return [...this.#entries.keys()].map(keyOfId);
+  }
+
+  clear(): void {
+    this.#entries.clear();
+  }
+}
+
+/** A refused key and its reason, on one line. */
+export function refusalText(id: string, reason: string): string {
+  const { db, name } = keyOfId(id);
+  return `${db === FUNCTIONS.db ? 'the function libraries' : `${shownName(name)} in database ${db}`}: ${reason}`;
+}

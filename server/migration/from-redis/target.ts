@@ -1,0 +1,121 @@
+/** The cluster that receives the copy: connections that are reopened when a node dies, and what is known about its keys. */
+import { setTimeout } from 'node:timers/promises';
+import type { NodeClient, NodeReply } from '../../client/node-client.js';
+import { patiently } from '../../client/patience.js';
+import { KeyImport } from '../import-export/import-keys.js';
+import { ExpiryGuard } from './expiry-guard.js';
+import { Unfollowable } from './fault.js';
+import type { KeyspaceRule } from './following.js';
+import type { OwnKeys } from './own-keys.js';
+import { RefusedKeys } from './refused-keys.js';
+import { FUNCTIONS, type PlacedKey } from './touched-keys.js';
+
+const PAUSE_MS = 500;
+
+/** Each use has one connection. */
+export type ConnectionUse = 'commands' | 'values';
+
+export class Target {
+  readonly expiry: ExpiryGuard = new ExpiryGuard();
+  readonly refused: RefusedKeys;
+  /** Undefined: the copy is no merge. */
+  own: OwnKeys | undefined;
+  /** Why no node can be reached. Undefined: the last attempt succeeded. */
+  fault: string | undefined;
+  readonly #open: (use: ConnectionUse) => Promise<NodeClient>;
+  readonly #keyspaces: readonly KeyspaceRule[];
+  #client: NodeClient | undefined;
+  #opening: Promise<NodeClient> | undefined;
+  #queue: Promise<unknown> = Promise.resolve();
+  #importing: { readonly client: NodeClient; readonly keys: KeyImport } | undefined;
+  readonly #imports: KeyImport[] = [];
+  #isClosed = false;
+
+  /** `open` rejects if no node can be reached now. `keyspaces` has the longest prefix first. */
+  constructor(
+    open: (use: ConnectionUse) => Promise<NodeClient>,
+    keyspaces: readonly KeyspaceRule[] = [],
+    refused: RefusedKeys = new RefusedKeys(),
+  ) {
+    this.#open = open;
+    this.#keyspaces = keyspaces;
+    this.refused = refused;
+  }
+
+  /** How many values were written as a whole. */
+  get keysWritten(): number {
+    return this.#imports.reduce((sum, { counts }) => sum + counts.written, 0);
+  }
+
+  keyspaceOf({ name }: PlacedKey): KeyspaceRule | undefined {
+    return this.#keyspaces.find(({ prefix }) => name.toString('latin1', 0, prefix.length) === prefix);
+  }
+
+  /** The connection for commands. Waits until a node can be reached. */
+  async client(): Promise<NodeClient> {
+    if (this.#client?.isOpen) return this.#client;
+    // Several masters may ask at once.
+    this.#opening ??= this.#connect('commands').finally(() => {
+      this.#opening = undefined;
+    });
+    this.#client = await this.#opening;
+    return this.#client;
+  }
+
+  /** Runs an idempotent command in a database, and retries it after a lost connection or a transient error. */
+  async ask(db: number, ...words: readonly (Buffer | string)[]): Promise<NodeReply> {
+    for (;;) {
+      const client = await this.client();
+      try {
+        // If the database does not exist, the command must not run in the previous one.
+        const selected = await client.ask('SELECT', `${db}`);
+        if (selected instanceof Error) return selected;
+        return await patiently(
+          async () => (await Promise.all([client.ask('SELECT', `${db}`), client.ask(...words)]))[1],
+        );
+      } catch (error) {
+        if (client.isOpen) throw error;
+      }
+    }
+  }
+
+  /** Serializes work that uses `keys`: all masters share one import. */
+  alone<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#queue.then(work);
+    this.#queue = done.catch(() => undefined);
+    return done;
+  }
+
+  /** Writes whole values, which replace existing ones. Returns a new import after a lost connection. Only for work inside `alone`. */
+  async keys(): Promise<KeyImport> {
+    if (!this.#importing?.client.isOpen) {
+      const client = await this.#connect('values');
+      const keys = new KeyImport(client, true, 'source');
+      keys.onRefused = (entry, reason) => this.refused.add(entry.kind === 'library' ? FUNCTIONS : entry, reason);
+      this.#importing = { client, keys };
+      this.#imports.push(keys);
+    }
+    return this.#importing.keys;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#client?.close();
+    this.#importing?.client.close();
+  }
+
+  async #connect(use: ConnectionUse): Promise<NodeClient> {
+    for (;;) {
+      if (this.#isClosed) throw new Unfollowable('the copy has ended');
+      try {
+        const client = await this.#open(use);
+        this.fault = undefined;
+        return client;
+      } catch (error) {
+        if (error instanceof Unfollowable) throw error;
+        this.fault = error instanceof Error ? error.message : String(error);
+      }
+      await setTimeout(PAUSE_MS);
+    }
+  }
+}

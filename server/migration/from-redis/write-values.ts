@@ -1,0 +1,60 @@
+/** Replaces keys of the cluster with values that were read from the source. */
+
+import { foreignKind } from '../../datatypes/rdb/foreign-values.js';
+import { unsealed } from '../../datatypes/rdb/payload.js';
+import type { KeyImport } from '../import-export/import-keys.js';
+import { Unfollowable } from './fault.js';
+import type { Target } from './target.js';
+import type { ReadValue } from './value-reader.js';
+
+/** Resolves to false if the connection was lost and the outcome is unknown. Keys that the cluster refuses go to `target.refused`. */
+export function writeValues(target: Target, values: readonly ReadValue[]): Promise<boolean> {
+  return target.alone(async () => {
+    const keys = await target.keys();
+    try {
+      // The snapshot of another master may have an older value in flight.
+      await keys.end();
+      await target.refused.rewrite(
+        values.map(({ key }) => key),
+        () => write(target, keys, values),
+      );
+      return true;
+    } catch (error) {
+      if ((await target.keys()) !== keys) return false;
+      throw new Unfollowable(error instanceof Error ? error.message : String(error));
+    }
+  });
+}
+
+async function write(target: Target, keys: KeyImport, values: readonly ReadValue[]): Promise<void> {
+  target.own?.release(values.flatMap(({ key, payload }) => (payload === undefined ? [] : key)));
+  const deleted = new Map<number, Buffer[]>();
+  for (const value of values) {
+    const { db, name } = value.key;
+    if ((await writeValue(target, keys, value)) || target.own?.has(value.key)) continue;
+    deleted.set(db, [...(deleted.get(db) ?? []), name]);
+  }
+  await keys.end();
+  for (const [db, names] of deleted) {
+    const reply = await target.ask(db, 'DEL', ...names);
+    if (reply instanceof Error) for (const name of names) target.refused.add({ db, name }, reply.message);
+  }
+}
+
+/** Resolves to false if there is no value to write, so that the key has to be deleted. */
+async function writeValue(target: Target, keys: KeyImport, { key, payload, expiryMs }: ReadValue): Promise<boolean> {
+  if (payload === undefined) return false;
+  const body = unsealed(payload);
+  if (body === undefined) {
+    target.refused.add(key, 'its DUMP payload has an unknown version or a wrong checksum');
+    return false;
+  }
+  const form = { type: body.bytes[0], version: body.version };
+  target.expiry.noteValue(key.name, expiryMs, form);
+  if (foreignKind(form) !== undefined) {
+    target.refused.add(key, 'its type belongs to a module');
+    return false;
+  }
+  await keys.take({ kind: 'key', ...key, ...form, value: body.bytes.subarray(1), expiryMs });
+  return true;
+}

@@ -1,0 +1,208 @@
+/** Writes the entries of an RDB file into a cluster, through one of its nodes, and accounts for every one of them. */
+
+import { InFlight } from '../../client/in-flight.js';
+import type { NodeClient, NodeReply } from '../../client/node-client.js';
+import { isPassing, isUnclear, patiently } from '../../client/patience.js';
+import type { FileEntry, FileKey } from '../../datatypes/rdb/file-parser.js';
+import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
+import { GapFiller } from './gap-filler.js';
+import { keyDifference, payloadOf } from './key-difference.js';
+import { hasExpired } from './key-expiry.js';
+import { shownName } from './key-report.js';
+import { readSnapshot } from './key-snapshot.js';
+import { isLongCollection, isPartialExpiry, LongCollection } from './long-collection.js';
+
+const LIBRARY_THERE = /^ERR Library '.*' already exists/;
+/** The weight of one batch of strings. It limits the batches in flight, so that the node keeps serving other clients. */
+const TOGETHER_BYTES = 1024 * 1024;
+const EXAMPLES_MAX = 20;
+
+/** The outcomes of the entries. */
+export interface ImportCounts {
+  written: number;
+  /** They existed already, and equal the file's. */
+  kept: number;
+  /** They existed already, differ from the file's, and stay. */
+  differing: number;
+  expired: number;
+  /** Values of module types. */
+  ofModules: number;
+  refused: number;
+  libraries: number;
+  librariesKept: number;
+  librariesDiffering: number;
+  librariesRefused: number;
+}
+
+export class KeyImport {
+  readonly counts: ImportCounts = {
+    written: 0,
+    kept: 0,
+    differing: 0,
+    expired: 0,
+    ofModules: 0,
+    refused: 0,
+    libraries: 0,
+    librariesKept: 0,
+    librariesDiffering: 0,
+    librariesRefused: 0,
+  };
+  /** The first problems, with the names of their keys. */
+  readonly examples: string[] = [];
+  /** Databases of the file that were not empty when the import reached them. */
+  readonly usedDatabases: number[] = [];
+  /** Called for every key, module value or library that the cluster does not have as the file has it. */
+  onRefused: (entry: FileEntry, reason: string) => void = () => undefined;
+  readonly #client: NodeClient;
+  readonly #replaces: boolean;
+  readonly #inFlight = new InFlight();
+  readonly #gaps: GapFiller;
+  readonly #retried = new WeakSet<FileKey>();
+  readonly #origin: string;
+  #db = 0;
+  #isFirstOfDatabase = true;
+
+  /** `origin`: where the keys come from, for error messages. */
+  constructor(client: NodeClient, replaces: boolean, origin: 'file' | 'source' = 'file') {
+    this.#origin = origin;
+    this.#client = client;
+    this.#replaces = replaces;
+    this.#gaps = new GapFiller(client);
+  }
+
+  /** Rejects if the connection breaks, or the node has no such database. */
+  async take(entry: FileEntry): Promise<void> {
+    if (entry.kind === 'library') {
+      await this.#inFlight.add(entry.code.length, () => this.#takeLibrary(entry.code));
+      return;
+    }
+    if (entry.kind !== 'key') {
+      this.#problem('ofModules', entry, `its type is ${entry.typeName}`);
+      return;
+    }
+    if (entry.db !== this.#db) await this.#select(entry.db);
+    if (!this.#gaps.hasLooked) await this.#gaps.begun();
+    if (this.#isFirstOfDatabase && this.#gaps.hadKeys) this.usedDatabases.push(entry.db);
+    this.#isFirstOfDatabase = false;
+    if (hasExpired(entry, Date.now())) await this.#inFlight.add(entry.value.length, () => this.#takeExpired(entry));
+    else if (!this.#gaps.takes(entry)) await this.#inFlight.add(entry.value.length, () => this.#takeKey(entry));
+    else if (this.#gaps.add(entry)) await this.#fill(this.#gaps.rest());
+  }
+
+  /** Waits until everything is written. */
+  async end(): Promise<void> {
+    await this.#fill(this.#gaps.rest());
+    await this.#inFlight.end();
+  }
+
+  /** Drains first, because a retry of a key in flight must go to the key's own database. */
+  async #select(db: number): Promise<void> {
+    await this.end();
+    const reply = await this.#client.ask('SELECT', String(db));
+    if (reply instanceof Error)
+      throw new Error(`database ${db} of the ${this.#origin}: ${reply.message} (see the option databases)`);
+    this.#db = db;
+    this.#isFirstOfDatabase = true;
+    this.#gaps.forget();
+  }
+
+  /** Writes keys as one batch. If that fails, or some of them exist, they go one by one. */
+  async #fill(keys: readonly FileKey[]): Promise<void> {
+    if (keys.length === 0) return;
+    await this.#inFlight.add(TOGETHER_BYTES, async () => {
+      const reply = await this.#gaps.write(keys);
+      if (reply === 0) {
+        this.counts.written += keys.length;
+        return;
+      }
+      // The database may have been flushed since. After a transient error the token is still valid.
+      if (reply instanceof Error && !isPassing(reply)) this.#gaps.forget();
+      await Promise.all(keys.map((key) => this.#takeKey(key, !(reply instanceof Error) || isUnclear(reply))));
+    });
+  }
+
+  /** An older value in the cluster must not outlive the key. */
+  async #takeExpired(key: FileKey): Promise<void> {
+    const reply = await this.#ask(this.#replaces ? 'DEL' : 'EXISTS', key.name);
+    if (reply instanceof Error) this.#problem('refused', key, reply.message);
+    else if (this.#replaces || reply === 0) this.counts.expired++;
+    else await this.#compare(key, 'expired');
+  }
+
+  /** `wasSent`: an earlier request may have written the key. */
+  async #takeKey(key: FileKey, wasSent = false, replaces = this.#replaces): Promise<void> {
+    let mayBeOwn = wasSent;
+    const reply = isLongCollection(key)
+      ? await new LongCollection(this.#client, key).write(replaces)
+      : await patiently((mayBeDone) => {
+          mayBeOwn ||= mayBeDone;
+          return this.#restore(key, replaces);
+        });
+    if (!(reply instanceof Error)) this.counts.written++;
+    else if (reply.message.startsWith('BUSYKEY')) await this.#compare(key, mayBeOwn ? 'written' : 'kept');
+    else this.#problem('refused', key, reply.message);
+  }
+
+  #restore(key: FileKey, replaces: boolean): Promise<NodeReply> {
+    const siblings = (key.siblings ?? []).flatMap(({ value, expiryMs }) => ['SIBLING', value, `${expiryMs}`]);
+    const options = ['ABSTTL', ...(replaces ? ['REPLACE'] : []), ...siblings];
+    return this.#client.ask('RESTORE', key.name, `${key.expiryMs}`, payloadOf(key), ...options);
+  }
+
+  /** Accounts for a key that exists in the cluster. It counts as `ifEqual` unless it differs from the file's. */
+  async #compare(key: FileKey, ifEqual: keyof ImportCounts): Promise<void> {
+    const stored = await readSnapshot(this.#client, key.name, RDB_VERSION.redis88);
+    if (stored instanceof Error) {
+      return this.#problem('differing', key, `it exists, and could not be compared: ${stored.message}`);
+    }
+    if (stored === undefined) return this.#takeVanished(key);
+    const difference = keyDifference(key, stored, Date.now());
+    if (difference === undefined) this.counts[ifEqual]++;
+    else if (ifEqual === 'expired')
+      this.#problem('differing', key, 'it has expired in the file, but the cluster has it');
+    // An interrupted import has left the beginning of this collection.
+    else if (difference.isPart && isLongCollection(key) && isPartialExpiry(stored.expiryMs)) {
+      await this.#takeKey(key, false, true);
+    } else this.#problem('differing', key, `the cluster has it with ${difference.what}`);
+  }
+
+  /** The existing key expired or was deleted before it could be compared. The write is retried once. */
+  async #takeVanished(key: FileKey): Promise<void> {
+    if (hasExpired(key, Date.now())) this.counts.expired++;
+    else if (this.#retried.has(key)) this.#problem('differing', key, 'other clients keep writing and deleting it');
+    else {
+      this.#retried.add(key);
+      await this.#takeKey(key);
+    }
+  }
+
+  async #takeLibrary(code: Buffer): Promise<void> {
+    const library = { kind: 'library', code } as const;
+    const reply = await this.#ask('FUNCTION', 'LOAD', ...(this.#replaces ? ['REPLACE'] : []), code);
+    if (!(reply instanceof Error)) this.counts.libraries++;
+    else if (!LIBRARY_THERE.test(reply.message)) this.#problem('librariesRefused', library, reply.message);
+    else {
+      const listed = await this.#ask('FUNCTION', 'LIST', 'WITHCODE');
+      if (listed instanceof Error) {
+        this.#problem('librariesDiffering', library, `it exists, and could not be compared: ${listed.message}`);
+      } else if ([listed].flat(2).some((field) => Buffer.isBuffer(field) && field.equals(code))) {
+        this.counts.librariesKept++;
+      } else this.#problem('librariesDiffering', library, 'the cluster has it with other code');
+    }
+  }
+
+  #ask(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
+    return patiently(() => this.#client.ask(...words));
+  }
+
+  #problem(count: keyof ImportCounts, entry: FileEntry, reason: string): void {
+    this.counts[count]++;
+    if (this.examples.length < EXAMPLES_MAX) this.examples.push(`${shownName(nameOf(entry))}: ${reason}`);
+    this.onRefused(entry, reason);
+  }
+}
+
+/** A library is named by its first line. */
+export function nameOf(entry: FileEntry): Buffer {
+  return entry.kind === 'library' ? entry.code.subarray(0, Math.max(0, entry.code.indexOf('\n'))) : entry.name;
+}

@@ -1,0 +1,77 @@
+/** Compares a key of a file with what a cluster stores under the same name. Pure. */
+
+import { workNow } from '../../../cluster/collections/key-command.js';
+import type { Element } from '../../../cluster/versioning/collection.js';
+import { streamPayload } from '../../datatypes/rdb/collection-payload.js';
+import type { FileKey, Sibling } from '../../datatypes/rdb/file-parser.js';
+import { sealed } from '../../datatypes/rdb/payload.js';
+import { type RestoredValue, restoring } from '../../datatypes/rdb/restored-value.js';
+import { streamOf } from '../../datatypes/rdb/stream-value.js';
+import type { KeySnapshot } from './key-snapshot.js';
+
+type Collection = Exclude<RestoredValue, { type: 'string' }>;
+
+export interface KeyDifference {
+  /** Completes "the cluster has the key with …". */
+  readonly what: string;
+  /** Whether the cluster's collection is a subset of the file's, or for a list a prefix. */
+  readonly isPart: boolean;
+}
+
+/** The key's value as `RESTORE` takes it. */
+export function payloadOf({ type, value, version }: FileKey): Buffer {
+  return sealed([Buffer.of(type), value], version);
+}
+
+/** Undefined: both are equal, ignoring whatever has expired at `nowMs`. */
+export function keyDifference(key: FileKey, stored: KeySnapshot, nowMs: number): KeyDifference | undefined {
+  const read = (payload: Buffer) => workNow(restoring(payload, Number.POSITIVE_INFINITY, nowMs));
+  const [wanted, found] = [read(payloadOf(key)), read(stored.payload)];
+  if (typeof wanted === 'string' || typeof found === 'string') return other('a value that can not be compared');
+  if (wanted.type === 'string' && found.type === 'string') {
+    return stringDifference(
+      [{ value: wanted.text, expiryMs: key.expiryMs }, ...(key.siblings ?? [])],
+      [{ value: found.text, expiryMs: stored.expiryMs }, ...stored.siblings],
+      nowMs,
+    );
+  }
+  if (wanted.type !== found.type || wanted.type === 'string' || found.type === 'string') {
+    return other(`another type: ${found.type}, not ${wanted.type}`);
+  }
+  const difference = collectionDifference(wanted, found, nowMs);
+  return difference ?? (key.expiryMs === stored.expiryMs ? undefined : { what: 'another TTL', isPart: true });
+}
+
+function stringDifference(all: Sibling[], allFound: Sibling[], nowMs: number): KeyDifference | undefined {
+  const isLive = ({ expiryMs }: Sibling): boolean => expiryMs === 0 || expiryMs > nowMs;
+  const [wanted, found] = [all.filter(isLive), allFound.filter(isLive)];
+  if (wanted.length !== found.length || wanted.some(({ value }, at) => !value.equals(found[at].value))) {
+    return other(Math.max(wanted.length, found.length) > 1 ? 'other siblings' : 'another value');
+  }
+  return wanted.every(({ expiryMs }, at) => expiryMs === found[at].expiryMs) ? undefined : other('another TTL');
+}
+
+function collectionDifference(wanted: Collection, found: Collection, nowMs: number): KeyDifference | undefined {
+  if (wanted.type === 'stream') {
+    const canonical = ({ each }: Collection): Buffer =>
+      Buffer.concat(workNow(streamPayload(streamOf(each()), 'redis88', nowMs)));
+    return canonical(wanted).equals(canonical(found)) ? undefined : other('other entries, groups or idempotency state');
+  }
+  const keyOf = ({ name }: Element, index: number): string | number => (wanted.type === 'list' ? index : name);
+  const missing = new Map(Array.from(wanted.each(), (element, index) => [keyOf(element, index), element]));
+  let hasOtherTtls = false;
+  let index = 0;
+  for (const element of found.each()) {
+    const key = keyOf(element, index++);
+    const same = missing.get(key);
+    if (same === undefined || !same.value.equals(element.value)) return other('other elements');
+    hasOtherTtls ||= same.expiryMs !== element.expiryMs;
+    missing.delete(key);
+  }
+  if (missing.size > 0) return { what: 'fewer elements', isPart: true };
+  return hasOtherTtls ? { what: 'other field TTLs', isPart: true } : undefined;
+}
+
+function other(what: string): KeyDifference {
+  return { what, isPart: false };
+}

@@ -1,0 +1,30 @@
+import type { FileKey } from '../../datatypes/rdb/file-parser.js';
+import { MalformedData, RdbReader } from '../../datatypes/rdb/rdb-reader.js';
+import { isTimedHash, timedFields } from '../../datatypes/rdb/timed-hash.js';
+
+const orNever = (expiryMs: number): number => (expiryMs === 0 ? Number.POSITIVE_INFINITY : expiryMs);
+
+/** When the key's newest value expires, by its TTL or with its last hash field. Infinity: never. */
+export function expiresAtMs(key: FileKey): number {
+  return Math.min(orNever(key.expiryMs), isTimedHash(key) ? lastFieldMs(key) : Number.POSITIVE_INFINITY);
+}
+
+/** Whether nothing is left of the key at `nowMs`, not even a sibling. */
+export function hasExpired(key: FileKey, nowMs: number): boolean {
+  return expiresAtMs(key) <= nowMs && (key.siblings ?? []).every(({ expiryMs }) => orNever(expiryMs) <= nowMs);
+}
+
+function lastFieldMs(key: FileKey): number {
+  let lastMs = 0;
+  try {
+    for (const fields of timedFields(new RdbReader(key.value), key)) {
+      for (const { expiryMs } of fields) lastMs = Math.max(lastMs, orNever(expiryMs));
+      if (lastMs === Number.POSITIVE_INFINITY) break;
+    }
+  } catch (error) {
+    if (!(error instanceof MalformedData)) throw error;
+    // The write of a damaged value fails, and reports it.
+    return Number.POSITIVE_INFINITY;
+  }
+  return lastMs;
+}

@@ -1,0 +1,57 @@
+import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { syncPath } from '../../../cluster/storage/disk/node-sync.js';
+
+export type WriteBytes = (bytes: Buffer) => Promise<void>;
+
+/**
+ * Creates `path` with what `fill` writes. The name appears only when the content is complete, and both survive a power loss once this resolves.
+ * Rejects if `path` exists.
+ */
+export async function writeNewFile<T>(
+  path: string,
+  fill: (write: WriteBytes, overwriteStart: WriteBytes) => Promise<T>,
+): Promise<T> {
+  const unfinished = `${path}.unfinished`;
+  await refuseExisting(path);
+  // A run that was killed leaves its file behind. One that still runs keeps its own inode, and fails at its end.
+  await rm(unfinished, { force: true });
+  const output = await open(unfinished, 'wx');
+  try {
+    const result = await fill(
+      (bytes) => output.appendFile(bytes),
+      async (bytes) => {
+        const { bytesWritten } = await output.write(bytes, 0, bytes.length, 0);
+        if (bytesWritten < bytes.length) throw new Error(`the start of ${unfinished} could not be written`);
+      },
+    );
+    await output.sync();
+    if (!(await isNamed(output, unfinished))) throw new Error(`${unfinished} was removed or replaced by another run`);
+    await refuseExisting(path);
+    await rename(unfinished, path);
+    await syncPath(dirname(path));
+    return result;
+  } catch (error) {
+    if (await isNamed(output, unfinished)) await rm(unfinished, { force: true });
+    throw error;
+  } finally {
+    await output.close();
+  }
+}
+
+async function refuseExisting(path: string): Promise<void> {
+  if ((await inodeOf(path)) !== undefined) throw new Error(`${path} exists already`);
+}
+
+async function isNamed(file: FileHandle, path: string): Promise<boolean> {
+  return (await file.stat({ bigint: true })).ino === (await inodeOf(path));
+}
+
+async function inodeOf(path: string): Promise<bigint | undefined> {
+  try {
+    return (await stat(path, { bigint: true })).ino;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
+  }
+}

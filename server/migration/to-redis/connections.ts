@@ -1,0 +1,92 @@
+import type { NodeAddress } from '../../client/connection-options.js';
+import { NodeClient } from '../../client/node-client.js';
+import { accepted } from './faults.js';
+import type { Timeouts } from './limits.js';
+
+/** Pings per silence timeout. They also keep servers from closing idle connections. */
+const PINGS_PER_TIMEOUT = 6;
+
+/** The connections to one end of the copy: one for each database of each server, opened on demand. */
+export class Connections {
+  /** Rejects when one of them is lost. */
+  readonly lost: Promise<never>;
+  #lose: (reason: Error) => void = () => undefined;
+  readonly #timeouts: Timeouts;
+  readonly #clientName: string | undefined;
+  readonly #shared = new Map<string, Promise<NodeClient>>();
+  readonly #closers: AbortController[] = [];
+  /** The address of each pinged connection, and when its unanswered `PING` was sent. */
+  readonly #pinged = new Map<NodeClient, { readonly server: string; sentMs: number | undefined }>();
+  readonly #pinging: NodeJS.Timeout;
+  #isClosed = false;
+
+  /** `clientName` is set on each connection if the server allows it. */
+  constructor(timeouts: Timeouts, clientName?: string) {
+    this.#timeouts = timeouts;
+    this.#clientName = clientName;
+    this.#pinging = setInterval(() => this.#ping(), timeouts.silenceMs / PINGS_PER_TIMEOUT);
+    this.lost = new Promise((_, reject) => {
+      this.#lose = reject;
+    });
+    this.lost.catch(() => undefined);
+  }
+
+  /** The shared connection to a database. Rejects if the server can't be reached, or with `Refused` if it has no such database. */
+  to(address: NodeAddress, db: number): Promise<NodeClient> {
+    const id = `${address.host}:${address.port}/${db}`;
+    const opening = this.#shared.get(id) ?? this.#openDatabase(address, db);
+    this.#shared.set(id, opening);
+    return opening;
+  }
+
+  /** Opens a connection for the caller alone, who must watch for silence. `onMessage` gets what is pushed on it. */
+  async open(address: NodeAddress, onMessage: Parameters<NodeClient['listen']>[0]): Promise<NodeClient> {
+    if (this.#isClosed) throw new Error('the connections are closed');
+    const closer = new AbortController();
+    this.#closers.push(closer);
+    const timer = setTimeout(() => closer.abort(), this.#timeouts.connectMs);
+    try {
+      const client = await NodeClient.open(address, closer.signal);
+      if (this.#clientName !== undefined) await client.ask('CLIENT', 'SETNAME', this.#clientName);
+      client.listen(onMessage, this.#lose);
+      return client;
+    } catch (error) {
+      throw closer.signal.aborted ? new Error(`${address.host}:${address.port} does not answer`) : error;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  /** Opens a connection for the caller alone, which is pinged. */
+  async openPinged(address: NodeAddress): Promise<NodeClient> {
+    const client = await this.open(address, () => undefined);
+    this.#pinged.set(client, { server: `${address.host}:${address.port}`, sentMs: undefined });
+    return client;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearInterval(this.#pinging);
+    for (const closer of this.#closers) closer.abort();
+  }
+
+  async #openDatabase(address: NodeAddress, db: number): Promise<NodeClient> {
+    const client = await this.openPinged(address);
+    if (db > 0) accepted(await client.ask('SELECT', `${db}`));
+    return client;
+  }
+
+  #ping(): void {
+    const nowMs = performance.now();
+    for (const [client, ping] of this.#pinged) {
+      if (ping.sentMs === undefined) {
+        ping.sentMs = nowMs;
+        client.ask('PING').then(() => {
+          ping.sentMs = undefined;
+        }, this.#lose);
+      } else if (nowMs - ping.sentMs > this.#timeouts.silenceMs) {
+        this.#lose(new Error(`${ping.server} does not answer`));
+      }
+    }
+  }
+}

@@ -1,0 +1,98 @@
+/** Reads a key of the cluster, and turns it into commands for a Redis. */
+
+import { TIMED_HASH } from '../../datatypes/rdb/timed-hash.js';
+import { dumped, restored } from '../../datatypes/rdb/value-payload.js';
+import { type Loss, RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
+import type { AskedNode } from '../import-export/export-keys.js';
+import { type KeySnapshot, readSnapshot } from '../import-export/key-snapshot.js';
+import { Refused } from './faults.js';
+
+export type Words = readonly (Buffer | string)[];
+/** Fields of a hash, by expiry time. */
+export type ExpiringFields = ReadonlyMap<number, readonly Buffer[]>;
+
+const FIELDS_PER_COMMAND = 500;
+const NO_FIELDS: ExpiringFields = new Map();
+
+const LOSS_TEXTS: Readonly<Record<Loss, string>> = {
+  'field-ttls': 'its fields have TTLs, which need Redis 7.4 or Valkey 9',
+  'released-entries': 'it has entries released by XNACK, which need Redis 8.8',
+  idempotency: 'it has idempotency state, which needs Redis 8.8',
+  array: 'it is an array, which needs Redis 8.8',
+  siblings: 'it has several siblings, and Redis holds only the newest',
+};
+
+export interface SentValue extends KeySnapshot {
+  /** If `payload` loses part of a stream or an array: the payload for Redis 8.8. */
+  readonly latest: Buffer | undefined;
+  /** If `payload` loses the TTLs of fields: these TTLs. */
+  readonly expiringFields: ExpiringFields;
+}
+
+/**
+ * Reads a key for a Redis of this RDB version. Resolves to undefined if there is no such key. Rejects with `Refused` if it can't be read.
+ */
+export async function readKey(client: AskedNode, name: Buffer, version: number): Promise<SentValue | undefined> {
+  const read = async (wanted: number): Promise<KeySnapshot | undefined> => {
+    const snapshot = await readSnapshot(client, name, wanted);
+    if (snapshot instanceof Error) throw new Refused(`the cluster can't read it: ${snapshot.message}`);
+    return snapshot;
+  };
+  const snapshot = await read(version);
+  if (snapshot === undefined) return undefined;
+  const value = { ...snapshot, latest: undefined, expiringFields: NO_FIELDS };
+  if (snapshot.losses.every((loss) => loss === 'siblings')) return value;
+  // A write between the two reads is notified, so the key is read again. An expiry is not: a hash is taken from the second read alone.
+  const latest = await read(RDB_VERSION.redis88);
+  if (latest === undefined) return undefined;
+  if (!snapshot.losses.includes('field-ttls')) return { ...value, latest: latest.payload };
+  if (latest.payload[0] !== TIMED_HASH.type) return readKey(client, name, version);
+  return { ...value, expiryMs: latest.expiryMs, ...splitTimedHash(latest.payload) };
+}
+
+function splitTimedHash(timed: Buffer): Pick<SentValue, 'payload' | 'expiringFields'> {
+  const hash = restored(timed, timed.length);
+  if (typeof hash === 'string') throw new Refused(`the cluster has dumped a damaged hash (${hash})`);
+  const expiringFields = new Map<number, Buffer[]>();
+  for (const [at, expiryMs] of (hash.expiriesMs ?? []).entries()) {
+    if (expiryMs === 0) continue;
+    const same = expiringFields.get(expiryMs) ?? [];
+    same.push(hash.words[2 * at]);
+    expiringFields.set(expiryMs, same);
+  }
+  return { payload: dumped(hash), expiringFields };
+}
+
+/** Undefined: `expiringFields` is empty. */
+export function firstFieldExpiryMs({ expiringFields }: SentValue): number | undefined {
+  let firstMs: number | undefined;
+  for (const atMs of expiringFields.keys()) firstMs = Math.min(atMs, firstMs ?? atMs);
+  return firstMs;
+}
+
+/** Why a key differs at a target that lacks these parts. Undefined: it does not. */
+export function lossText(losses: readonly Loss[]): string | undefined {
+  return losses.length === 0 ? undefined : losses.map((loss) => LOSS_TEXTS[loss]).join('; ');
+}
+
+export function restoreCommand(name: Buffer, expiryMs: number, payload: Buffer): Words {
+  return ['RESTORE', name, `${expiryMs}`, payload, 'REPLACE', 'ABSTTL'];
+}
+
+/** The commands that give a Redis as much of the value as its RDB version allows. `withFieldTtls`: it knows `HPEXPIREAT`. */
+export function writingCommands(name: Buffer, sent: SentValue, withFieldTtls: boolean): readonly Words[] {
+  // The previous value of the key must not stay in its place.
+  if (sent.losses.includes('array')) return [['DEL', name]];
+  const restore = restoreCommand(name, sent.expiryMs, sent.payload);
+  return withFieldTtls ? [restore, ...expiryCommands(name, sent.expiringFields)] : [restore];
+}
+
+/** The commands that set the TTLs of these fields. */
+export function expiryCommands(name: Buffer, expiringFields: ExpiringFields): readonly Words[] {
+  return [...expiringFields].flatMap(([atMs, fields]) =>
+    Array.from({ length: Math.ceil(fields.length / FIELDS_PER_COMMAND) }, (_, part) => {
+      const some = fields.slice(part * FIELDS_PER_COMMAND, (part + 1) * FIELDS_PER_COMMAND);
+      return ['HPEXPIREAT', name, `${atMs}`, 'FIELDS', `${some.length}`, ...some];
+    }),
+  );
+}

@@ -1,0 +1,165 @@
+/** The cluster that is copied, as a client sees it: its keys, and which of them change. */
+
+import type { NodeAddress } from '../../client/connection-options.js';
+import type { NodeClient, NodeReply } from '../../client/node-client.js';
+import { patiently } from '../../client/patience.js';
+import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
+import type { AskedNode } from '../import-export/export-keys.js';
+import { readSnapshot } from '../import-export/key-snapshot.js';
+import { refuseOtherServer } from '../import-export/other-server.js';
+import { type ClusterNode, nameOf, nodesIn } from './cluster-nodes.js';
+import { Connections } from './connections.js';
+import type { CopySource } from './copy-session.js';
+import { accepted } from './faults.js';
+import type { Timeouts } from './limits.js';
+
+const KEYS_PER_STEP = '500';
+const CHANNEL = '__redis__:invalidate';
+
+export class Source implements CopySource {
+  /** Gets the names of keys that were written since `open`, in any database, through any node. Undefined: any key may have been. */
+  changed: (names: readonly string[] | undefined) => void = () => undefined;
+  /** As of the last barrier: why acknowledged writes may be unreadable. Undefined: they are not. */
+  outage: string | undefined;
+  readonly address: NodeAddress;
+  readonly #connections: Connections;
+  readonly #silenceMs: number;
+  /** Has tracking turned on, and selects each database in turn. */
+  readonly #control: NodeClient;
+  /** Receives the notifications. */
+  readonly #subscriber: NodeClient;
+  readonly #subscriberId: string;
+  #onPong: () => void = () => undefined;
+
+  private constructor(
+    address: NodeAddress,
+    connections: Connections,
+    silenceMs: number,
+    [control, subscriber]: readonly [NodeClient, NodeClient],
+    subscriberId: string,
+  ) {
+    this.address = address;
+    this.#connections = connections;
+    this.#silenceMs = silenceMs;
+    this.#control = control;
+    this.#subscriber = subscriber;
+    this.#subscriberId = subscriberId;
+  }
+
+  /** Rejects if the node can't be reached, runs an earlier release, or refuses tracking. */
+  static async open(address: NodeAddress, timeouts: Timeouts): Promise<Source> {
+    const connections = new Connections(timeouts);
+    let source: Source | undefined;
+    const subscribe = async (): Promise<Source> => {
+      const control = await connections.openPinged(address);
+      const probe = await readSnapshot(control, Buffer.from(CHANNEL), RDB_VERSION.redis70);
+      if (probe instanceof Error) await refuseOtherServer(control, address);
+      if (probe instanceof Error && probe.message.includes('earlier release')) throw probe;
+      const subscriber = await connections.open(address, (message) => {
+        if (source !== undefined) source.#receive(message);
+      });
+      const id = accepted(await subscriber.ask('CLIENT', 'ID'));
+      accepted(await subscriber.ask('SUBSCRIBE', CHANNEL));
+      source = new Source(address, connections, timeouts.silenceMs, [control, subscriber], `${id}`);
+      await source.#track();
+      return source;
+    };
+    try {
+      return await Promise.race([subscribe(), connections.lost]);
+    } catch (error) {
+      connections.close();
+      throw error;
+    }
+  }
+
+  /** Rejects when a connection is lost. */
+  get lost(): Promise<never> {
+    return this.#connections.lost;
+  }
+
+  async nodes(): Promise<readonly ClusterNode[]> {
+    // Not on the control connection: after a CLUSTER command, DBSIZE counts only the keys of one node.
+    return nodesIn(accepted(await (await this.database(0)).ask('CLUSTER', 'NODES')), this.address);
+  }
+
+  async barrier(): Promise<void> {
+    // Repeated, this collects the pending notifications of all nodes. The PING then queues behind them.
+    await this.#track();
+    await this.#pingSubscriber();
+    this.outage = outageIn(await this.#control.ask('INFO', 'dynamo'));
+  }
+
+  async sizes(): Promise<readonly number[]> {
+    const sizes: number[] = [];
+    for (;;) {
+      const [selected, size] = await Promise.all([
+        this.#control.ask('SELECT', `${sizes.length}`),
+        patiently(() => this.#control.ask('DBSIZE')),
+      ]);
+      if (selected instanceof Error && sizes.length > 0) return sizes;
+      accepted(selected);
+      sizes.push(Number(accepted(size)));
+    }
+  }
+
+  async libraries(): Promise<Buffer> {
+    return accepted(await patiently(() => this.#control.ask('FUNCTION', 'DUMP'))) as Buffer;
+  }
+
+  database(db: number): Promise<NodeClient> {
+    return this.#connections.to(this.address, db);
+  }
+
+  async *names(db: number): AsyncGenerator<readonly Buffer[], void> {
+    yield* scan(await this.database(db), 'SCOPE', 'cluster');
+  }
+
+  close(): void {
+    this.#connections.close();
+  }
+
+  async #track(): Promise<void> {
+    const ask = (): Promise<NodeReply> =>
+      this.#control.ask('CLIENT', 'TRACKING', 'ON', 'REDIRECT', this.#subscriberId, 'BCAST');
+    accepted(await patiently(ask));
+  }
+
+  async #pingSubscriber(): Promise<void> {
+    let timer: NodeJS.Timeout | undefined;
+    const pong = new Promise<void>((resolve, reject) => {
+      this.#onPong = resolve;
+      timer = setTimeout(() => reject(new Error(`${nameOf(this.address)} does not answer`)), this.#silenceMs).unref();
+    });
+    // The client takes the next message for the reply, even if that is a notification.
+    const next = this.#subscriber.ask('PING').then((message) => this.#receive(message));
+    await Promise.all([next, pong]).finally(() => clearTimeout(timer));
+  }
+
+  #receive(message: NodeReply): void {
+    const [kind, , names] = Array.isArray(message) ? message : [];
+    // Anything else answers the PING. An error, such as NOPERM, proves the same as a pong.
+    if (String(kind) !== 'message') this.#onPong();
+    else this.changed((names as readonly Buffer[] | null)?.map((name) => name.toString('latin1')));
+  }
+}
+
+/** An acknowledged write is on W nodes, so all of its copies can be unreachable once W nodes are down. */
+function outageIn(info: NodeReply): string | undefined {
+  const text = String(info);
+  const count = (field: string): number => Number(new RegExp(`^${field}:(\\d+)`, 'm').exec(text)?.[1] ?? 0);
+  const down = count('nodes') - count('nodes_reachable');
+  const w = Math.min(...Array.from(text.matchAll(/^keyspace_.*[:,]w=(\d+)/gm), ([, quorum]) => Number(quorum)));
+  if (down < w) return undefined;
+  return `${down} of ${count('nodes')} nodes are down, and may have the only copies of writes that were acknowledged with W=${w}`;
+}
+
+/** All keys of the selected database, a few hundred at a time. */
+export async function* scan(client: AskedNode, ...options: readonly string[]): AsyncGenerator<readonly Buffer[], void> {
+  let cursor = '0';
+  do {
+    const step = await patiently(() => client.ask('SCAN', cursor, 'COUNT', KEYS_PER_STEP, ...options));
+    const [next, names] = accepted(step) as [Buffer, Buffer[]];
+    yield names;
+    cursor = next.toString('latin1');
+  } while (cursor !== '0');
+}

@@ -1,0 +1,220 @@
+/** The Redis or Valkey that gets the keys: one server, or all masters of a cluster. */
+import { randomUUID } from 'node:crypto';
+import { slotOf } from '../../../cluster/ring/slots.js';
+import type { NodeAddress } from '../../client/connection-options.js';
+import type { NodeClient, NodeReply } from '../../client/node-client.js';
+import { patiently } from '../../client/patience.js';
+import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
+import { nameOf, nodesIn, type SlotMap, slotMapIn } from './cluster-nodes.js';
+import { Connections } from './connections.js';
+import { accepted, Impossible, Refused } from './faults.js';
+import type { Timeouts } from './limits.js';
+import { lossText, type SentValue, type Words, writingCommands } from './read-value.js';
+import { scan } from './source.js';
+import { assertMaster, TargetWatch } from './target-watch.js';
+
+const REDIRECTION = /^(MOVED|ASK) \d+ (.*):(\d+)$/;
+const REDIRECTIONS_MAX = 16;
+/** Errors that every key would get. A `NOPERM` that names no command is about one key. */
+const FATAL = /^(?:OOM |MISCONF |NOAUTH |NOPERM .*command)/;
+/** The server is no longer a master that serves its keys. */
+const DEMOTED = /^(?:READONLY|MASTERDOWN|CLUSTERDOWN) /;
+const NO_SUCH_DATABASE = /DB index is out of range|SELECT is not allowed/;
+const BULK_BYTES_DEFAULT = 512 * 1024 * 1024;
+/** The start of the names of all connections of this process. */
+const CLIENT_PREFIX = `cartwheel-follow-${randomUUID()}-`;
+
+export class Target {
+  readonly #address: NodeAddress;
+  readonly #clientName = CLIENT_PREFIX + randomUUID();
+  readonly #connections: Connections;
+  readonly #watch = new TargetWatch();
+  /** Undefined: it is a single server. */
+  #slots: SlotMap | undefined;
+  /** Fixed for the life of this object: a new master may lack writes and functions. */
+  #masters: readonly NodeAddress[];
+  #nodes: readonly NodeAddress[] = [];
+  #hasFieldTtls = false;
+  #rdbVersion: number = RDB_VERSION.redis70;
+  #valueBytesMax = BULK_BYTES_DEFAULT;
+
+  private constructor(address: NodeAddress, timeouts: Timeouts) {
+    this.#address = address;
+    this.#masters = [address];
+    this.#connections = new Connections(timeouts, this.#clientName);
+  }
+
+  /** Rejects if a master can't be reached, or the server is a replica. */
+  static async open(address: NodeAddress, timeouts: Timeouts): Promise<Target> {
+    const target = new Target(address, timeouts);
+    try {
+      await Promise.race([target.#connect(), target.lost]);
+      return target;
+    } catch (error) {
+      target.close();
+      throw error;
+    }
+  }
+
+  /** Rejects when a connection is lost. The server may then have lost keys too. */
+  get lost(): Promise<never> {
+    return this.#connections.lost;
+  }
+
+  /** The nodes of a Redis Cluster. None for a single server. */
+  get nodes(): readonly NodeAddress[] {
+    return this.#nodes;
+  }
+
+  /** The newest format that all masters restore. */
+  get rdbVersion(): number {
+    return this.#rdbVersion;
+  }
+
+  get hasFieldTtls(): boolean {
+    return this.#hasFieldTtls;
+  }
+
+  /** The id of the server if it is a Cartwheel node. */
+  async cartwheelId(): Promise<string | undefined> {
+    const info = await (await this.#connections.to(this.#address, 0)).ask('INFO', 'dynamo');
+    return /^node_id:(\w+)/m.exec(String(info))?.[1];
+  }
+
+  /** Rejects if keys were lost since the first call, or the masters have changed. */
+  async confirm(): Promise<void> {
+    await this.#onMasters(async (client, master) => {
+      const sections = await Promise.all(
+        ['replication', 'stats', 'commandstats'].map((name) => patiently(() => client.ask('INFO', name))),
+      );
+      this.#watch.check(nameOf(master), sections.map(accepted).join('\n'));
+    });
+    if (this.#slots !== undefined) await this.#refreshSlots(await this.#connections.to(this.#address, 0));
+  }
+
+  /** The databases that have keys. */
+  async databases(): Promise<readonly number[]> {
+    const info = (await this.askMasters('INFO', 'keyspace')).join('\n');
+    return [...new Set(Array.from(info.matchAll(/^db(\d+):keys=/gm), ([, db]) => Number(db)))];
+  }
+
+  /** All keys, some of them twice. */
+  async *keys(): AsyncGenerator<{ readonly db: number; readonly names: readonly Buffer[] }, void> {
+    for (const db of await this.databases()) {
+      for (const master of this.#masters) {
+        for await (const names of scan(await this.#connections.to(master, db))) yield { db, names };
+      }
+    }
+  }
+
+  async write(db: number, name: Buffer, sent: SentValue): Promise<string | undefined> {
+    // The server would close the connection.
+    if (sent.payload.length > this.#valueBytesMax) {
+      throw new Refused(`it has ${sent.payload.length} bytes, and the target accepts at most ${this.#valueBytesMax}`);
+    }
+    for (const command of writingCommands(name, sent, this.#hasFieldTtls)) await this.#ask(db, name, command);
+    return lossText(sent.losses.filter((loss) => loss !== 'field-ttls' || !this.#hasFieldTtls));
+  }
+
+  async remove(db: number, name: Buffer): Promise<void> {
+    try {
+      await this.#ask(db, name, ['DEL', name]);
+    } catch (error) {
+      if (!(error instanceof Refused && NO_SUCH_DATABASE.test(error.message))) throw error;
+    }
+  }
+
+  /** Runs a command on each master. Rejects if one refuses it. */
+  askMasters(...words: Words): Promise<readonly NodeReply[]> {
+    return this.#onMasters(async (client) => checked(await patiently(() => client.ask(...words))));
+  }
+
+  close(): void {
+    this.#connections.close();
+  }
+
+  async #connect(): Promise<void> {
+    const client = await this.#connections.to(this.#address, 0);
+    if (String(accepted(await client.ask('INFO', 'cluster'))).includes('cluster_enabled:1')) {
+      this.#slots = slotMapIn(accepted(await client.ask('CLUSTER', 'SLOTS')), this.#address);
+      this.#masters = this.#slots.masters;
+      // CLUSTER SLOTS omits replicas that have received no write yet.
+      this.#nodes = nodesIn(await client.ask('CLUSTER', 'NODES'), this.#address).map(({ address }) => address);
+      if (this.#masters.length === 0) throw new Error(`no master of the target ${nameOf(this.#address)} has slots`);
+    }
+    const known = await this.#onMasters(async (master, address) => {
+      assertMaster(nameOf(address), String(accepted(await master.ask('INFO', 'replication'))));
+      await this.#killEarlierConnections(master);
+      await this.#readSizeLimits(master);
+      return featuresOf(master);
+    });
+    this.#hasFieldTtls = known.every(({ hasFieldTtls }) => hasFieldTtls);
+    this.#rdbVersion = Math.min(...known.map(({ rdbVersion }) => rdbVersion));
+  }
+
+  /** A write that was delayed on a lost connection could otherwise overwrite a newer one. Hosted servers may refuse these commands. */
+  async #killEarlierConnections(master: NodeClient): Promise<void> {
+    const clients = String(await master.ask('CLIENT', 'LIST'));
+    for (const [, id = '', name = ''] of clients.matchAll(/^id=(\d+) .*? name=(\S+)/gm)) {
+      if (name.startsWith(CLIENT_PREFIX) && name !== this.#clientName) await master.ask('CLIENT', 'KILL', 'ID', id);
+    }
+  }
+
+  /** Hosted servers may refuse `CONFIG`. The default applies then. */
+  async #readSizeLimits(master: NodeClient): Promise<void> {
+    const options = ['proto-max-bulk-len', 'client-query-buffer-limit'];
+    const replies = await Promise.all(options.map((option) => master.ask('CONFIG', 'GET', option)));
+    const limits = replies.flatMap((reply) =>
+      Array.isArray(reply) && reply.length === 2 ? Number(`${reply[1]}`) : [],
+    );
+    if (limits.length === 0) return;
+    const others = this.#valueBytesMax === BULK_BYTES_DEFAULT ? [] : [this.#valueBytesMax];
+    this.#valueBytesMax = Math.min(...limits, ...others);
+  }
+
+  /** Follows the redirections of a cluster whose slots move. */
+  async #ask(db: number, name: Buffer, words: Words): Promise<void> {
+    let master = this.#slots?.bySlot[slotOf(name)] ?? this.#address;
+    let isAsking = false;
+    for (let tries = 0; ; tries++) {
+      const client = await this.#connections.to(master, db);
+      const reply = await patiently(async () => {
+        const [, reply] = await Promise.all([isAsking && client.ask('ASKING'), client.ask(...words)]);
+        return reply;
+      });
+      const [, kind, host, port] = (reply instanceof Error && REDIRECTION.exec(reply.message)) || [];
+      if (kind === undefined || tries === REDIRECTIONS_MAX) return void checked(reply);
+      if (kind === 'MOVED') await this.#refreshSlots(client);
+      isAsking = kind === 'ASK';
+      master = { ...this.#address, host: host || this.#address.host, port: Number(port) };
+    }
+  }
+
+  #onMasters<T>(use: (client: NodeClient, master: NodeAddress) => Promise<T>): Promise<T[]> {
+    return Promise.all(this.#masters.map(async (master) => use(await this.#connections.to(master, 0), master)));
+  }
+
+  async #refreshSlots(client: NodeClient): Promise<void> {
+    this.#slots = slotMapIn(accepted(await client.ask('CLUSTER', 'SLOTS')), this.#address);
+    const [before, now] = [this.#masters, this.#slots.masters].map((masters) => masters.map(nameOf).sort().join());
+    if (before !== now) throw new Error('the masters of the target have changed');
+  }
+}
+
+/** By commands, not by version: Valkey and Cartwheel report the version of some Redis. */
+async function featuresOf(master: NodeClient): Promise<{ hasFieldTtls: boolean; rdbVersion: number }> {
+  const commands = accepted(await master.ask('COMMAND', 'INFO', 'hpexpireat', 'xnack')) as readonly NodeReply[];
+  const [hasFieldTtls = false, isRedis88] = commands.map(Array.isArray);
+  // Valkey has its own formats after that of Redis 7.2.
+  const isValkey = /^valkey_version:/m.test(String(accepted(await master.ask('INFO', 'server'))));
+  if (isValkey || !hasFieldTtls) return { hasFieldTtls, rdbVersion: RDB_VERSION.redis70 };
+  return { hasFieldTtls, rdbVersion: isRedis88 ? RDB_VERSION.redis88 : RDB_VERSION.redis74 };
+}
+
+/** Throws `Impossible` if no key can be written, `Refused` if this one can't, and another error if reconnecting may help. */
+function checked(reply: NodeReply): NodeReply {
+  if (!(reply instanceof Error)) return reply;
+  if (FATAL.test(reply.message)) throw new Impossible(`the target refuses writes: ${reply.message}`);
+  if (DEMOTED.test(reply.message)) throw new Error(`the target refuses writes: ${reply.message}`);
+  throw new Refused(`the target refuses it: ${reply.message}`);
+}

@@ -1,0 +1,47 @@
+/** How a difference is described. */
+import { createHash } from 'node:crypto';
+import { countText } from '../../monitoring/status/amounts.js';
+
+const EXCERPT_BYTES_MAX = 40;
+const ESCAPES: Readonly<Record<string, string>> = { '"': '\\"', '\\': '\\\\', '\n': '\\n', '\r': '\\r', '\t': '\\t' };
+
+export interface Difference {
+  readonly reason: string;
+  /** What two checks must both find to confirm the difference. Default: `reason`. */
+  readonly evidence?: string;
+  /** The side that alone has the key or library. */
+  readonly onlyIn?: 'source' | 'cluster';
+}
+
+export const MISSING: Difference = { reason: 'missing in the cluster', onlyIn: 'source' };
+export const EXTRA: Difference = { reason: 'only in the cluster', onlyIn: 'cluster' };
+
+export function mismatch(what: string, atSource: string | number, inCluster: string | number): Difference {
+  return { reason: `${what}: ${atSource} at the source, ${inCluster} in the cluster` };
+}
+
+/** In double quotes, with the escapes that redis-cli reads. */
+export function quoted(bytes: Buffer): string {
+  const escaped = bytes
+    .toString('latin1')
+    .replace(/[^ !#-[\]-~]/g, (char) => ESCAPES[char] ?? `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`);
+  return `"${escaped}"`;
+}
+
+/** A short text that differs for different values. */
+export function excerpt(bytes: Buffer | null | undefined): string {
+  if (bytes === null || bytes === undefined) return 'none';
+  if (bytes.length <= EXCERPT_BYTES_MAX) return quoted(bytes);
+  return longValueText(bytes.length, createHash('sha256').update(bytes).digest('hex'));
+}
+
+export function longValueText(length: number, sha256: string): string {
+  return `${countText(length)} bytes (SHA-256 ${sha256.slice(0, 32)})`;
+}
+
+/** An expiry in ms since 1970, or a negative number for none. */
+export function expiryText(atMs: number): string {
+  if (atMs < 0) return 'never';
+  const date = new Date(atMs);
+  return Number.isNaN(date.getTime()) ? `${atMs}` : date.toISOString();
+}

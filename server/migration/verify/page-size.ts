@@ -1,0 +1,20 @@
+import type { NodeReply } from '../../client/node-client.js';
+import { PAGE_BYTES, PAGE_ELEMENTS_FIRST, PAGE_ELEMENTS_MAX } from './limits.js';
+
+const GROWTH_MAX = 8;
+
+/** The number of elements to request next, adapted so that a page has about `PAGE_BYTES`. */
+export class PageSize {
+  count: number = PAGE_ELEMENTS_FIRST;
+
+  /** `replies`: what was returned for the current `count`. */
+  adapt(replies: NodeReply): void {
+    const factor = Math.min(GROWTH_MAX, PAGE_BYTES / Math.max(1, bytesOf(replies)));
+    this.count = Math.max(1, Math.min(PAGE_ELEMENTS_MAX, Math.floor(this.count * factor)));
+  }
+}
+
+function bytesOf(reply: NodeReply): number {
+  if (Buffer.isBuffer(reply)) return reply.length;
+  return Array.isArray(reply) ? reply.reduce((sum: number, part) => sum + bytesOf(part), 0) : 0;
+}

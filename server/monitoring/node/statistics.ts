@@ -1,0 +1,70 @@
+import type { Timer, Timers } from '../../../cluster/ports/timers.js';
+import type { TrafficTotals } from '../../net/connection/traffic-totals.js';
+import type { CommandTable } from '../../protocol/catalog/command-table.js';
+
+/** Limit for different error codes. Only those of scripts can reach it. */
+const ERROR_CODES_MAX = 128;
+const ERROR_CODE_LENGTH_MAX = 30;
+const SAMPLE_PERIOD_MS = 1000;
+
+/** Counts for `INFO stats` and `INFO errorstats`, besides those that commands and connections keep themselves. */
+export class Statistics {
+  commandsProcessed = 0;
+  errorReplies = 0;
+  keyspaceHits = 0;
+  keyspaceMisses = 0;
+  /** Commands in the last whole second. */
+  opsPerSecond = 0;
+  /** Bytes of clients in the last whole second. */
+  bytesInPerSecond = 0;
+  bytesOutPerSecond = 0;
+  readonly errorCounts = new Map<string, number>();
+  readonly #sampling: Timer;
+  #sampledCommands = 0;
+  #sampledBytesIn = 0;
+  #sampledBytesOut = 0;
+
+  constructor(timers: Timers, totals: TrafficTotals) {
+    this.#sampling = timers.every(SAMPLE_PERIOD_MS, () => {
+      this.opsPerSecond = (this.commandsProcessed - this.#sampledCommands) * (1000 / SAMPLE_PERIOD_MS);
+      this.#sampledCommands = this.commandsProcessed;
+      // `CONFIG RESETSTAT` may have reset the totals since the last sample.
+      this.bytesInPerSecond = Math.max(0, totals.bytesIn - this.#sampledBytesIn);
+      this.bytesOutPerSecond = Math.max(0, totals.bytesOut - this.#sampledBytesOut);
+      this.#sampledBytesIn = totals.bytesIn;
+      this.#sampledBytesOut = totals.bytesOut;
+    });
+  }
+
+  /** Counts a key that a command looked for in order to read it. */
+  countLookup(found: boolean): void {
+    if (found) this.keyspaceHits++;
+    else this.keyspaceMisses++;
+  }
+
+  /** Counts an error by the first word of its text. */
+  countError(text: string): void {
+    this.errorReplies++;
+    const end = text.indexOf(' ');
+    // Scripts choose their own errors. As in Redis, a code is a short word that can be part of a field's name in `INFO`.
+    const code = end < 0 || end > ERROR_CODE_LENGTH_MAX ? 'ERR' : text.slice(0, end).replaceAll(/[#:\r\n]/g, '_');
+    const count = this.errorCounts.get(code);
+    if (count === undefined && this.errorCounts.size >= ERROR_CODES_MAX) return;
+    this.errorCounts.set(code, (count ?? 0) + 1);
+  }
+
+  /** Resets these counts and those of the commands (`CONFIG RESETSTAT`). */
+  reset(commands: CommandTable): void {
+    this.commandsProcessed = 0;
+    this.#sampledCommands = 0;
+    this.errorReplies = 0;
+    this.keyspaceHits = 0;
+    this.keyspaceMisses = 0;
+    this.errorCounts.clear();
+    for (const command of commands.withSubcommands()) command.resetCounts();
+  }
+
+  close(): void {
+    this.#sampling.stop();
+  }
+}

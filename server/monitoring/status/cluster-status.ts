@@ -1,0 +1,160 @@
+/** Makes the result of `cartwheel status` of the replies of the nodes. */
+
+import { type InfoFields, numberOf, readPairs } from '../../client/info-text.js';
+import { differingKeyspaces, differingUsers } from './differences.js';
+import { DISK_FULL, EXPIRED, faultsOf, NO_MAJORITY, TURNING } from './faults.js';
+import type { NodeAnswer } from './node-answer.js';
+import type { ClusterStatus, NodeStatus, TransferStatus } from './status-fields.js';
+
+/** The nodes as the asked one knows them, without the fields that only they can tell. */
+export function nodesIn({ info }: NodeAnswer): NodeStatus[] {
+  const partitions = Number(info.get('partitions') ?? 0);
+  return [...info].flatMap(([name, value]): NodeStatus[] => {
+    if (!/^member\d+$/.test(name)) return [];
+    const pairs = readPairs(value);
+    const count = (pair: string): number => numberOf(pairs.get(pair)) ?? 0;
+    return [
+      {
+        id: pairs.get('id') ?? '',
+        host: pairs.get('host') ?? '',
+        port: count('port'),
+        peerPort: count('peer_port'),
+        tlsPort: count('tls_port'),
+        zone: pairs.get('zone') ?? '',
+        weight: count('weight'),
+        state: pairs.get('state') ?? '',
+        reachable: pairs.get('reachable') === '1',
+        answered: false,
+        share: partitions === 0 ? 0 : count('tokens') / partitions,
+        held: count('held'),
+        toReceive: count('to_receive'),
+        toHandOver: count('to_hand_over'),
+        keys: null,
+        hints: null,
+        getP999Us: null,
+        putP999Us: null,
+        program: null,
+        clock: null,
+        catchesUp: null,
+        unsettled: null,
+        awaits: [],
+        troubles: [],
+      },
+    ];
+  });
+}
+
+/** `answers` by the ids of the nodes, that of the asked one among them. */
+export function statusOf(
+  asked: string,
+  view: NodeAnswer,
+  answers: ReadonlyMap<string, NodeAnswer>,
+  at: Date,
+): ClusterStatus {
+  const { info } = view;
+  const nodes = nodesIn(view)
+    .map((node) => withAnswer(node, answers.get(node.id)))
+    .sort((a, b) => (a.host === b.host ? a.port - b.port : a.host < b.host ? -1 : 1));
+  const histories = new Set([...answers.values()].map((answer) => answer.info.get('history_digest')));
+  const status = {
+    version: 1 as const,
+    asked,
+    askedId: info.get('node_id') ?? '',
+    askedState: info.get('membership_state') ?? 'member',
+    at: at.toISOString(),
+    state: info.get('cluster_state') ?? 'ok',
+    partitions: numberOf(info.get('partitions')) ?? 0,
+    keys: nodes.reduce((sum, { keys }) => sum + (keys ?? 0), 0),
+    events: numberOf(info.get('history_events')) ?? 0,
+    agreed: histories.size <= 1,
+    nodes,
+    transfers: transfersIn(answers),
+    differingKeyspaces: differingKeyspaces(answers),
+    differingUsers: differingUsers(answers),
+  };
+  return { ...status, faults: faultsOf(status) };
+}
+
+function troublesIn(info: InfoFields): string[] {
+  const hasEnded = [...info].some(([name, value]) => /^tls_.*certificate_days_left$/.test(name) && Number(value) < 0);
+  const troubles = {
+    [DISK_FULL]: info.get('store_disk_nearly_full') === '1',
+    [EXPIRED]: hasEnded,
+    [NO_MAJORITY]: Number(info.get('strict_partitions_without_majority')) > 0,
+    [TURNING]: info.get('strict_state') === 'turning',
+  };
+  return Object.entries(troubles).flatMap(([trouble, isThere]) => (isThere ? trouble : []));
+}
+
+function withAnswer(node: NodeStatus, answer: NodeAnswer | undefined): NodeStatus {
+  if (answer === undefined) return node;
+  const { info } = answer;
+  return {
+    ...node,
+    answered: true,
+    keys: [...info].reduce((sum, [name, value]) => (/^db\d+$/.test(name) ? sum + keysIn(value) : sum), 0),
+    hints: numberOf(info.get('hints_pending')) ?? null,
+    getP999Us: p999Of(info.get('latency_usec_coordinator_get_last_minute')),
+    putP999Us: p999Of(info.get('latency_usec_coordinator_put_last_minute')),
+    program: info.get('cartwheel_version') ?? null,
+    clock: info.get('clock') ?? null,
+    catchesUp: info.has('catching_up') ? info.get('catching_up') === '1' : null,
+    unsettled: numberOf(info.get('partitions_unsettled')) ?? null,
+    awaits: info.get('partitions_unsettled_await')?.split(',').filter(Boolean) ?? [],
+    troubles: troublesIn(info),
+  };
+}
+
+function keysIn(database: string): number {
+  return numberOf(readPairs(database).get('keys')) ?? 0;
+}
+
+function p999Of(summary: string | undefined): number | null {
+  if (summary === undefined) return null;
+  const pairs = readPairs(summary);
+  return pairs.get('count') === '0' ? null : (numberOf(pairs.get('p99.9')) ?? null);
+}
+
+/** Both nodes report a transfer. It is shown once, with the receiver's figures if there are any. */
+function transfersIn(answers: ReadonlyMap<string, NodeAnswer>): TransferStatus[] {
+  const byRoute = new Map<string, TransferStatus>();
+  for (const direction of ['incoming', 'outgoing']) {
+    for (const [id, { transfers }] of answers) {
+      for (const row of rowsOf(transfers)) {
+        if (row.get('direction') !== direction) continue;
+        const other = String(row.get('node'));
+        const [from, to] = direction === 'incoming' ? [other, id] : [id, other];
+        const route = `${from} ${to}`;
+        if (!byRoute.has(route)) byRoute.set(route, transferOf(from, to, row));
+      }
+    }
+  }
+  return [...byRoute.values()];
+}
+
+function transferOf(from: string, to: string, row: ReadonlyMap<unknown, unknown>): TransferStatus {
+  const count = (name: string): number => Number(row.get(name) ?? 0);
+  const eta = row.get('eta-seconds');
+  const waitsSince = row.get('waits-since');
+  return {
+    from,
+    to,
+    partitionsDone: count('partitions-done'),
+    partitions: count('partitions'),
+    keys: count('keys'),
+    bytes: count('bytes'),
+    bytesPerSecond: count('bytes-a-second'),
+    etaSeconds: typeof eta === 'number' ? eta : null,
+    waitsSince: typeof waitsSince === 'string' ? waitsSince : null,
+  };
+}
+
+/** Names and values in turn, as RESP2 writes a map. */
+function rowsOf(reply: unknown): ReadonlyMap<unknown, unknown>[] {
+  if (!Array.isArray(reply)) return [];
+  return reply.filter(Array.isArray).map((row: readonly unknown[]) => {
+    const pairs = new Map<unknown, unknown>();
+    for (let at = 0; at + 1 < row.length; at += 2) pairs.set(row[at], row[at + 1]);
+    return pairs;
+  });
+}

@@ -1,0 +1,116 @@
+/** HOT PATH (`deliver`). The clients of this node that have subscribed to something. */
+import type { Audience } from '../../../cluster/services/pubsub/messages.js';
+import {
+  type ChannelKind,
+  TOPIC_KINDS,
+  type Topic,
+  type TopicCount,
+  type TopicKind,
+} from '../../../cluster/services/pubsub/topics.js';
+import { compileExactGlob } from '../../protocol/catalog/glob.js';
+import { MessageBytes } from './message-bytes.js';
+import { type Subscriber, Subscriptions } from './subscriptions.js';
+
+const WORDS = { channel: 'message', shard: 'smessage' } as const;
+
+export class Subscribers implements Audience {
+  readonly compile = compileExactGlob;
+  readonly #byName: Readonly<Record<TopicKind, Map<string, Set<Subscriber>>>> = {
+    channel: new Map(),
+    pattern: new Map(),
+    shard: new Map(),
+  };
+  readonly #matches = new Map<string, (channel: string) => boolean>();
+  /** Is told when clients have gone. */
+  readonly #changed: (topics: readonly TopicCount[]) => void;
+
+  constructor(changed: (topics: readonly TopicCount[]) => void) {
+    this.#changed = changed;
+  }
+
+  /** How many topics of a kind have subscribers. */
+  count(kind: TopicKind): number {
+    return this.#byName[kind].size;
+  }
+
+  names(kind: TopicKind): Iterable<string> {
+    return this.#byName[kind].keys();
+  }
+
+  countOf({ kind, name }: Topic): number {
+    return this.#byName[kind].get(name)?.size ?? 0;
+  }
+
+  /** Returns how many subscribers there are now; undefined: the client was one before. */
+  add(client: Subscriber, kind: TopicKind, name: string): TopicCount | undefined {
+    client.subscriptions ??= new Subscriptions(client, this.#leave);
+    if (!client.subscriptions.add(kind, name)) return undefined;
+    let clients = this.#byName[kind].get(name);
+    if (clients === undefined) {
+      clients = new Set();
+      this.#byName[kind].set(name, clients);
+      if (kind === 'pattern') this.#matches.set(name, this.compile(name));
+    }
+    clients.add(client);
+    return { kind, name, count: clients.size };
+  }
+
+  /** Returns how many subscribers are left; undefined: the client was none. */
+  remove(client: Subscriber, kind: TopicKind, name: string): TopicCount | undefined {
+    const { subscriptions } = client;
+    if (subscriptions?.delete(kind, name) !== true) return undefined;
+    if (subscriptions.isEmpty) client.subscriptions = undefined;
+    const clients = this.#byName[kind].get(name);
+    clients?.delete(client);
+    const count = clients?.size ?? 0;
+    if (count === 0) this.#byName[kind].delete(name);
+    if (count === 0 && kind === 'pattern') this.#matches.delete(name);
+    return { kind, name, count };
+  }
+
+  deliver(kind: ChannelKind, channel: string, message: Buffer): number {
+    const direct = this.#byName[kind].get(channel);
+    let count = direct === undefined ? 0 : send(direct, new MessageBytes([WORDS[kind], channel], message));
+    if (kind === 'shard' || this.#matches.size === 0) return count;
+    for (const [pattern, matches] of this.#matches) {
+      const clients = matches(channel) ? this.#byName.pattern.get(pattern) : undefined;
+      if (clients !== undefined) count += send(clients, new MessageBytes(['pmessage', pattern, channel], message));
+    }
+    return count;
+  }
+
+  receivers(kind: ChannelKind, channel: string): number {
+    let sum = this.#byName[kind].get(channel)?.size ?? 0;
+    if (kind === 'shard') return sum;
+    for (const [pattern, matches] of this.#matches) {
+      if (matches(channel)) sum += this.#byName.pattern.get(pattern)?.size ?? 0;
+    }
+    return sum;
+  }
+
+  *topics(): Generator<TopicCount, void> {
+    for (const kind of TOPIC_KINDS) {
+      for (const [name, { size }] of this.#byName[kind]) yield { kind, name, count: size };
+    }
+  }
+
+  readonly #leave = (client: Subscriber): void => {
+    const { subscriptions } = client;
+    if (subscriptions === undefined) return;
+    const topics = TOPIC_KINDS.flatMap((kind) =>
+      [...subscriptions.names(kind)].flatMap((name) => this.remove(client, kind, name) ?? []),
+    );
+    this.#changed(topics);
+  };
+}
+
+/** Clients may go meanwhile: those that do not read are closed. */
+function send(clients: ReadonlySet<Subscriber>, message: MessageBytes): number {
+  let count = 0;
+  for (const client of clients) {
+    if (client.isClosed) continue;
+    client.replies.push(message.in(client.resp));
+    count++;
+  }
+  return count;
+}

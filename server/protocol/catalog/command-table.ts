@@ -1,0 +1,164 @@
+/** HOT PATH: `find` allocates nothing. */
+
+import type { Recording } from '../../monitoring/node/recording.js';
+import { ARGUMENTS_MAX, FEW_ARGUMENTS } from '../resp/limits.js';
+import type { DescribedCommand } from './described-command.js';
+
+const UPPER_A = 65;
+const UPPER_Z = 90;
+const TO_LOWER = 32;
+/** The longest name of a command. */
+export const NAME_BYTES_MAX = 64;
+
+/** One command or subcommand of a running server, with what has been counted about it. */
+export class Command<Run = unknown> {
+  readonly row: DescribedCommand<Run>;
+  /** `get`, or `client|list`. */
+  readonly fullName: string;
+  readonly subcommands: NameIndex<Command<Run>> | undefined;
+  /** Most arguments, including the name. */
+  readonly argumentsMax: number;
+  /** Rows have many shapes, which makes reading their properties slow. */
+  readonly #arity: number;
+  /** How often the handler ran. */
+  calls = 0;
+  /** Total time until the replies were complete, in µs. */
+  totalUs = 0;
+  /** How often the handler answered with an error. */
+  failedCalls = 0;
+  /** How often the handler was not called because of a wrong number of arguments. */
+  rejectedCalls = 0;
+  /** How long each call took; undefined before the first. */
+  recording: Recording | undefined = undefined;
+
+  constructor(row: DescribedCommand<Run>, container?: string) {
+    this.row = row;
+    this.#arity = row.arity;
+    this.fullName = container === undefined ? row.name : `${container}|${row.name}`;
+    this.argumentsMax = row.takesMany === true || row.keys?.last === -1 ? ARGUMENTS_MAX : FEW_ARGUMENTS;
+    this.subcommands =
+      row.subcommands && new NameIndex(row.subcommands.map((subcommand) => new Command(subcommand, row.name)));
+  }
+
+  resetCounts(): void {
+    this.calls = 0;
+    this.totalUs = 0;
+    this.failedCalls = 0;
+    this.rejectedCalls = 0;
+  }
+
+  /** Whether this number of arguments, including the name, is allowed. */
+  takes(argumentCount: number): boolean {
+    const arity = this.#arity;
+    return arity >= 0 ? argumentCount === arity : argumentCount >= -arity;
+  }
+}
+
+/** Finds items by name, in upper or lower case, directly from the bytes of a request. */
+export class NameIndex<T extends { readonly row: { readonly name: string } }> {
+  readonly all: readonly T[];
+  readonly #slots: readonly (T | undefined)[];
+  readonly #names: readonly (Buffer | undefined)[];
+
+  /** `newNames`: those of items that are found by another one; ''`: by none. */
+  constructor(all: readonly T[], newNames: ReadonlyMap<string, string> = new Map()) {
+    this.all = all;
+    // At most a quarter full, so that the first probe nearly always finds the name.
+    const size = 2 ** Math.ceil(Math.log2(Math.max(2, all.length * 4)));
+    const slots: (T | undefined)[] = new Array<T | undefined>(size).fill(undefined);
+    const names: (Buffer | undefined)[] = new Array<Buffer | undefined>(size).fill(undefined);
+    for (const item of all) {
+      const name = Buffer.from(newNames.get(item.row.name) ?? item.row.name, 'latin1');
+      if (name.length === 0) continue;
+      if (name.length > NAME_BYTES_MAX) throw new Error(`the name ${name} is too long`);
+      let at = hash(name) & (size - 1);
+      while (names[at] !== undefined) {
+        if (names[at]?.equals(name)) throw new Error(`the name ${name} stands twice`);
+        at = (at + 1) & (size - 1);
+      }
+      slots[at] = item;
+      names[at] = name;
+    }
+    this.#slots = slots;
+    this.#names = names;
+  }
+
+  /** The item of that name. */
+  find(name: Buffer): T | undefined {
+    if (name.length > NAME_BYTES_MAX) return undefined;
+    const mask = this.#slots.length - 1;
+    for (let at = hash(name) & mask; ; at = (at + 1) & mask) {
+      const known = this.#names[at];
+      if (known === undefined) return undefined;
+      if (sameName(name, known)) return this.#slots[at];
+    }
+  }
+}
+
+function lower(byte: number): number {
+  return byte >= UPPER_A && byte <= UPPER_Z ? byte + TO_LOWER : byte;
+}
+
+/** Three letters and the length distinguish nearly all names. `sameName` compares the rest. */
+function hash(name: Buffer): number {
+  const { length } = name;
+  if (length === 0) return 0;
+  const first = (name[0] ?? 0) | TO_LOWER;
+  const middle = (name[length >> 1] ?? 0) | TO_LOWER;
+  const last = (name[length - 1] ?? 0) | TO_LOWER;
+  return first * 7 + middle * 61 + last * 13 + length * 97;
+}
+
+function sameName(name: Buffer, known: Buffer): boolean {
+  if (name.length !== known.length) return false;
+  for (let i = 0; i < name.length; i++) {
+    const byte = name[i];
+    if (byte !== known[i] && lower(byte ?? 0) !== known[i]) return false;
+  }
+  return true;
+}
+
+/** All commands of a server. */
+export class CommandTable<Run = unknown> {
+  readonly #index: NameIndex<Command<Run>>;
+
+  /** `newNames`: those of commands that have another one than in their row. With '' a command can't be asked for. */
+  constructor(rows: readonly DescribedCommand<Run>[], newNames?: ReadonlyMap<string, string>) {
+    this.#index = new NameIndex(
+      rows.map((row) => new Command(row)),
+      newNames,
+    );
+  }
+
+  /** The command that a request begins with, in upper or lower case. */
+  find(name: Buffer): Command<Run> | undefined {
+    return this.#index.find(name);
+  }
+
+  /** The command of a request, or its subcommand if it names one. */
+  resolve(args: readonly Buffer[]): Command<Run> | undefined {
+    const command = args.length === 0 ? undefined : this.find(args[0]);
+    return command?.subcommands === undefined || args.length < 2 ? command : command.subcommands.find(args[1]);
+  }
+
+  /** A command by its full name such as `get` or `client|list`, in upper or lower case. */
+  findFull(fullName: string): Command<Run> | undefined {
+    const [name = '', subcommand, ...rest] = fullName.split('|');
+    const command = this.#index.find(Buffer.from(name));
+    if (subcommand === undefined) return command;
+    return rest.length > 0 ? undefined : command?.subcommands?.find(Buffer.from(subcommand));
+  }
+
+  /** Commands without subcommands. */
+  get all(): readonly Command<Run>[] {
+    return this.#index.all;
+  }
+
+  /** Commands, each followed by its subcommands. */
+  *withSubcommands(): Generator<Command<Run>> {
+    for (const command of this.#index.all) {
+      yield command;
+      if (command.subcommands !== undefined) yield* command.subcommands.all;
+    }
+  }
+}

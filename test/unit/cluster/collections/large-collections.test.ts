@@ -1,0 +1,98 @@
+import assert from 'node:assert/strict';
+import test from 'ava';
+import type { DataType } from '../../../../cluster/collections/data-type.js';
+import { dataTypeOf, type Need } from '../../../../cluster/collections/key-command.js';
+import { GIVEN_AT_ONCE, OPENED_AT_ONCE } from '../../../../cluster/collections/limits.js';
+import type { ManyRows } from '../../../../cluster/collections/many-rows.js';
+import { BUFFER } from '../../../../cluster/storage/replica/replica.js';
+import type { ActorId } from '../../../../cluster/versioning/actor.js';
+import { encodeObject } from '../../../../cluster/versioning/codec.js';
+import { type CollectionType, encodeCollection } from '../../../../cluster/versioning/collection.js';
+import { COLLECTION, LARGE } from '../../../../cluster/versioning/kinds.js';
+import { encodeHead } from '../../../../cluster/versioning/large-collection.js';
+import { addressAt } from '../../address-at.js';
+import { ScriptedNode } from '../../scripted-node.js';
+import { COMMANDS, heldOf, requestOf } from './side.js';
+
+const ACTOR = '0a'.repeat(8) as ActorId;
+const ROWS = 2.5 * OPENED_AT_ONCE;
+const IN_RUN = 20;
+
+const KINDS: readonly { type: CollectionType; value: Buffer; length: string; perRow: number }[] = [
+  { type: 'hash', value: Buffer.from('v'), length: 'HLEN', perRow: 1 },
+  { type: 'set', value: Buffer.alloc(0), length: 'SCARD', perRow: 1 },
+  { type: 'zset', value: Buffer.alloc(8), length: 'ZCARD', perRow: 1 },
+  { type: 'list', value: Buffer.from('v'), length: 'LLEN', perRow: IN_RUN },
+];
+
+for (const { type, value, length, perRow } of KINDS) {
+  test(`a ${type} with many elements is loaded in steps, in different ticks`, async (t) => {
+    const turns: number[] = [];
+    let turn = 0;
+    const plain = dataTypeOf(COMMANDS, type);
+    let taken = 0;
+    const take: DataType['take'] = (into, changes) => {
+      turns.push(turn);
+      taken += changes.size;
+      world.timers.endOfTurn(() => turn++);
+      t.true(changes.size < GIVEN_AT_ONCE + perRow);
+      plain.take?.(into, changes);
+    };
+    const commands = { ...COMMANDS, types: new Map([[type, { ...plain, take }]]) };
+    const { core, node, world } = await ScriptedNode.open({
+      nodes: 1,
+      keyspace: { n: 1, r: 1, w: 1 },
+      memoryBytesMax: 100_000_000,
+      core: { commands, oneRowElementsMax: 10 },
+    });
+    const owner = addressAt(0, 0, 'key');
+    for (let at = 0; at < ROWS / perRow; at++) {
+      const dot = { actor: ACTOR, counter: node.hybridClock.next() };
+      const clock = new Map([[ACTOR, dot.counter]]);
+      const name = String(at).padStart(9, '0');
+      const elements = Array.from({ length: perRow }, (_, each) => ({
+        name: name + (each === 0 ? '' : String.fromCharCode(each)),
+        value,
+        dot,
+        expiryMs: 0,
+      }));
+      const run = { kind: COLLECTION, value: encodeCollection({ type, clock, elements }) };
+      const sibling = { dot, tombstone: false, expiryMs: 0, value, ...(perRow > 1 && run) };
+      const object = encodeObject({ clock, siblings: [sibling] });
+      node.replica.merge(owner.element(name), object, BUFFER, { stored: () => undefined });
+    }
+    const header = encodeHead({ type, hidden: new Map(), grownFrom: new Map() });
+    const nextDot = () => ({ actor: ACTOR, counter: node.hybridClock.next() });
+    const newest = { kind: LARGE, tombstone: false, expiryMs: 0, value: header, dot: nextDot() };
+    const nowMs = world.clock.nowMs();
+    const key = {
+      address: owner,
+      held: { ...heldOf(null), newest, nowMs },
+      remoteLeader: undefined,
+      leaderRows: undefined,
+      summary: undefined,
+      nextDot,
+    };
+    const load = async (need: Need): Promise<ManyRows> => {
+      const rows = await world.timers.until(core.large.load(key, undefined, [need]));
+      assert(!('code' in rows));
+      return rows;
+    };
+    const run = (rows: ManyRows, ...words: string[]): string =>
+      String(COMMANDS.decode(requestOf(words)).run(rows, { nowMs, place: 0, isManyRows: true, nextDot }));
+
+    t.is(run(await load({ kind: 'all' }), length, 'key'), `:${ROWS}\r\n`);
+    t.is(taken, ROWS);
+    t.true(turns.length > 2);
+    t.is(new Set(turns).size, turns.length);
+    if (type === 'list') return;
+
+    // If a command names its elements, only these are loaded.
+    taken = 0;
+    const part = await load({ kind: 'names', names: ['000000007'], isLookup: false });
+    t.is(taken, 1);
+    t.is(run(part, length, 'key'), `:${ROWS}\r\n`);
+    const lookup = type === 'zset' ? 'ZSCORE' : type === 'set' ? 'SISMEMBER' : 'HGET';
+    t.notRegex(run(part, lookup, 'key', '000000007'), /^(\$-1|:0|-)/);
+  });
+}

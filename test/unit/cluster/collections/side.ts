@@ -1,0 +1,88 @@
+/** One side of a cluster whose nodes can't all see each other. */
+
+import assert from 'node:assert/strict';
+import type { KeyHeld } from '../../../../cluster/collections/data-type.js';
+import { type KeyContext, workNow } from '../../../../cluster/collections/key-command.js';
+import { keyHeld } from '../../../../cluster/collections/key-held.js';
+import { OneRow } from '../../../../cluster/collections/one-row.js';
+import type { PlacementDependencies } from '../../../../cluster/quorum/dependencies.js';
+import { applyChange, type Change } from '../../../../cluster/updates/change.js';
+import type { ActorId } from '../../../../cluster/versioning/actor.js';
+import { decodeObject, encodeObject, type ObjectBytes } from '../../../../cluster/versioning/codec.js';
+import { joinBytes, type Written } from '../../../../cluster/versioning/encoded.js';
+import { type Dot, put, type VersionVector } from '../../../../cluster/versioning/object.js';
+import { keyFunctions } from '../../../../server/commands/table.js';
+import { commandSetOf, encodeRequest } from '../../../../server/datatypes/key-function.js';
+import { addressAt } from '../../address-at.js';
+
+export const COMMANDS = commandSetOf(keyFunctions);
+const DELETE: Change = { kind: 'delete', context: undefined };
+const NEVER_FLUSHED = {
+  keyspaces: { ofRow: () => ({ reconcile: 'newest' }) },
+  replica: { flushedUpTo: () => 0 },
+} as unknown as PlacementDependencies;
+
+export function requestOf(words: readonly string[]): Buffer {
+  return encodeRequest(
+    words.map((word) => Buffer.from(word)),
+    2,
+  );
+}
+
+export function heldOf(object: ObjectBytes | null): KeyHeld {
+  return keyHeld(NEVER_FLUSHED, addressAt(0, 0, 'k'), object, 1);
+}
+
+/** The replicas that one side of a divided cluster reaches. */
+export class Side implements KeyContext {
+  /** Of all sides: what is written later is newer. */
+  static #counter = 1;
+  readonly nowMs = 1;
+  readonly isManyRows = false;
+  object: ObjectBytes | null = null;
+
+  /** `place`: that of its leader among the nodes of the key. */
+  constructor(
+    readonly actor: ActorId,
+    readonly place = 0,
+  ) {}
+
+  nextDot(): Dot {
+    return { actor: this.actor, counter: Side.#counter++ };
+  }
+
+  /** Runs a command on the key. Returns the strings and numbers of its reply. */
+  run(...words: string[]): string {
+    const [name = '', ...rest] = words;
+    if (name === 'DEL') return this.#delete();
+    const command = COMMANDS.decode(requestOf([name, 'k', ...rest]));
+    assert(command.type !== undefined, `${name} is no command on a key`);
+    const live = OneRow.open(command.type, heldOf(this.object), this);
+    const running = command.run(live, this);
+    const reply = Buffer.isBuffer(running) ? running : workNow(running);
+    if (live?.isChanged === true) this.#put(undefined, live.encode(), live.lastDot);
+    return String(reply)
+      .split('\r\n')
+      .filter((line) => !/^[*$]|^$/.test(line))
+      .join(' ');
+  }
+
+  #delete(): string {
+    const applying = { nowMs: this.nowMs, newestDecides: true, actor: this.actor, absentEpoch: undefined };
+    const { written = [], context } = applyChange(this.object, DELETE, applying);
+    for (const value of written) this.#put(context, value, this.nextDot());
+    return '';
+  }
+
+  #put(context: VersionVector | undefined, written: Written, dot: Dot): void {
+    const held = this.object === null ? undefined : decodeObject(this.object);
+    this.object = encodeObject(put(held, context, { ...written, value: Buffer.from(written.value), dot }));
+  }
+}
+
+/** Both sides see each other again. */
+export function meet(one: Side, other: Side): void {
+  const [a, b] = [one.object, other.object];
+  one.object = a && b ? joinBytes(a, b) : (a ?? b);
+  other.object = a && b ? joinBytes(b, a) : (a ?? b);
+}

@@ -1,0 +1,128 @@
+import test from 'ava';
+import { Grants } from '../../../../cluster/compat/grants.js';
+import { FORGET_MS, GRANT_MS_MAX, UNLOCK_AGAIN_MS } from '../../../../cluster/compat/limits.js';
+import { LockClient } from '../../../../cluster/compat/lock-client.js';
+import { KeyReader } from '../../../../cluster/executor/key-reader.js';
+import { RENEW_MS } from '../../../../cluster/executor/limits.js';
+import type { Failure } from '../../../../cluster/failure.js';
+import { WRITE_AGAIN_MS } from '../../../../cluster/quorum/limits.js';
+import { PUT_LEADER_INELIGIBLE } from '../../../../cluster/quorum/put-status.js';
+import type { Change } from '../../../../cluster/updates/change.js';
+import { joinBytes } from '../../../../cluster/versioning/encoded.js';
+import { AS_LEAD } from '../../../../cluster/wire/limits.js';
+import { addressAt } from '../../address-at.js';
+import { FakePeers } from '../../fake-peer.js';
+import { actorNamed, objectWith, ScriptedNode } from '../../scripted-node.js';
+
+const SET: Change = {
+  kind: 'set',
+  condition: 'present',
+  keepExpiry: false,
+  expiryMs: 0,
+  value: Buffer.from('changed'),
+  context: undefined,
+  answersPrevious: false,
+};
+
+const ADDRESS = addressAt(0, 0, 'k');
+const OLD = objectWith({ actor: actorNamed('a'), counter: 5, value: 'old' });
+
+/** A leader whose peer 0 runs batches. */
+async function open() {
+  const scripted = await ScriptedNode.open();
+  const { core, membership, node: quorum, peers } = scripted;
+  const { large, strict } = core;
+  const { table } = core.routing;
+  const reader = new KeyReader(quorum, large, () => true);
+  const grants = new Grants({ quorum, table, large, strict, reader }, new FakePeers(peers), membership.self.id);
+  const client = new LockClient(quorum, grants, membership.self.id);
+  const answerReads = (): Promise<void> => {
+    for (const peer of peers) peer.replySameToReads();
+    return scripted.advance(0);
+  };
+  return { scripted, table, reader, grants, client, answerReads, owner: scripted.peer(0).id };
+}
+
+test('an update behind a batch that was written without this node reads the key again', async (t) => {
+  const { scripted, grants, answerReads, owner } = await open();
+  scripted.hold('k', OLD);
+  const readCount = () => scripted.peers.flatMap(({ gets, queries }) => [...gets, ...queries]).length;
+  scripted.openClient().modify('k', SET);
+  const granted = grants.lock('take', owner, 1, [{ address: ADDRESS, reads: true }]);
+  scripted.openClient().modify('k', SET);
+  for (let reads = 1; reads <= 2; reads++) {
+    t.is(readCount(), reads);
+    await answerReads();
+  }
+  t.like(await granted, { keys: [{ address: ADDRESS }] });
+  t.is(readCount(), 2);
+  await new Promise((resolve) => grants.commit(owner, 1, [], 0, resolve));
+  await scripted.advance(0);
+  t.is(readCount(), 3);
+});
+
+test('a batch keeps its locks as long as it renews them', async (t) => {
+  const { scripted, grants, owner } = await open();
+  await grants.lock('take', owner, 1, [{ address: ADDRESS, reads: false }]);
+  for (let ms = 0; ms < 2 * GRANT_MS_MAX; ms += RENEW_MS) {
+    t.true(await grants.renew(owner, 1));
+    await scripted.advance(RENEW_MS);
+  }
+  const asked = () => scripted.peers.flatMap(({ queries }) => queries).length;
+  t.is(asked(), 0);
+  await scripted.advance(2 * GRANT_MS_MAX);
+  t.true(asked() > 0);
+  grants.stop();
+});
+
+test('a node is notified that batches have ended until it responds', async (t) => {
+  const { scripted, client } = await open();
+  const peer = scripted.peer(0);
+  for (const id of [1, 2]) client.forgetLater(peer.asPeer(), id);
+  await scripted.advance(FORGET_MS);
+  t.is(peer.queries.length, 1);
+  peer.queries[0]?.fail('unreachable');
+  await scripted.advance(UNLOCK_AGAIN_MS);
+  t.is(peer.queries.length, 2);
+  t.deepEqual(peer.queries[1]?.body, peer.queries[0]?.body);
+  peer.queries[1]?.reply(Buffer.of(0));
+  await scripted.advance(2 * UNLOCK_AGAIN_MS);
+  t.is(peer.queries.length, 2);
+});
+
+test('a commit that another leader has overtaken is not written again and again', async (t) => {
+  const { scripted, table, grants, owner } = await open();
+  scripted.hold('k', OLD);
+  await grants.lock('take', owner, 1, [{ address: ADDRESS, reads: false }]);
+  const object = objectWith({ actor: actorNamed('b'), counter: 6, value: 'new' });
+  const answered = new Promise<Failure | undefined>((resolve) =>
+    grants.commit(owner, 1, [{ address: ADDRESS, object }], 1, resolve),
+  );
+  const [put] = scripted.peer(0).puts;
+  t.is(put?.durability, AS_LEAD);
+  put?.reply(PUT_LEADER_INELIGIBLE);
+  t.like(await answered, { code: 'WriteQuorumNotMet', attempted: true });
+  t.true(table.isFree(ADDRESS.name));
+  await scripted.advance(10 * WRITE_AGAIN_MS);
+  t.is(scripted.peer(0).puts.length, 1);
+});
+
+test('a key that was unlocked while it was read is not resolved for the batch', async (t) => {
+  const { scripted, reader, grants, answerReads, owner } = await open();
+  const values = ['b', 'a'].map((name) => ({ actor: actorNamed(name), counter: 5, value: name }));
+  scripted.hold('k', joinBytes(objectWith(values[0]), objectWith(values[1])));
+  let resolved = 0;
+  const resolve = reader.resolve.bind(reader);
+  reader.resolve = (...given) => {
+    resolved++;
+    return resolve(...given);
+  };
+  for (const id of [1, 2]) {
+    const granted = grants.lock('take', owner, id, [{ address: ADDRESS, reads: true }]);
+    if (id === 1) grants.unlock(owner, id);
+    await answerReads();
+    t.is((await granted) === undefined, id === 1);
+    t.is(resolved, id - 1);
+  }
+  grants.stop();
+});

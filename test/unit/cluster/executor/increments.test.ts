@@ -1,0 +1,161 @@
+import test from 'ava';
+import fc from 'fast-check';
+import { decodeObject, encodeObject, type ObjectBytes } from '../../../../cluster/versioning/codec.js';
+import { encodeCounter, increment } from '../../../../cluster/versioning/counter.js';
+import { startingAt } from '../../../../cluster/versioning/counter-fold.js';
+import { joinBytes } from '../../../../cluster/versioning/encoded.js';
+import { foldSiblings } from '../../../../cluster/versioning/folded.js';
+import { COUNTER } from '../../../../cluster/versioning/kinds.js';
+import type { Sibling } from '../../../../cluster/versioning/object.js';
+import { byMode } from '../../../run-mode.js';
+import type { FakePeer } from '../../fake-peer.js';
+import { actorNamed, type Client, counterAt, ScriptedNode } from '../../scripted-node.js';
+
+const INT64_MAX = 2n ** 63n - 1n;
+
+/** Asks for an increment, and ends the turn of the event loop. */
+function adds(scripted: ScriptedNode, client: Client, units: bigint): Promise<void> {
+  client.modify('k', { kind: 'increment', by: { units, scale: 0 }, isFloat: false });
+  return scripted.advance(0);
+}
+
+/** Plays a replica that answers what it is asked, from what it holds. */
+class Replica {
+  constructor(
+    readonly peer: FakePeer,
+    public held: ObjectBytes,
+  ) {}
+
+  /** Whether there was anything to answer. */
+  answer(): boolean {
+    const puts = this.peer.puts.filter(({ isAnswered }) => !isAnswered);
+    const gets = this.peer.gets.filter(({ isAnswered }) => !isAnswered);
+    for (const put of puts) {
+      this.held = joinBytes(this.held, put.object);
+      put.reply();
+    }
+    for (const get of gets) get.reply(this.held);
+    return puts.length + gets.length > 0;
+  }
+}
+
+const [first, other] = [actorNamed('a'), actorNamed('b')];
+
+/** A counter that began at nothing at `epoch` and stands at `value`, written by `first`. */
+function counterObject(epoch: number, value: bigint): Buffer {
+  const dot = { actor: first, counter: epoch + 1 };
+  const counter = increment(startingAt({ actor: first, counter: epoch }), first, { units: value, scale: 0 });
+  const sibling = { dot, tombstone: false, kind: COUNTER, expiryMs: 0, value: encodeCounter(counter) };
+  return encodeObject({ clock: new Map([[first, dot.counter]]), siblings: [sibling] });
+}
+
+/** As another coordinator leaves the object that has seen it, or has not. */
+function written(on: ObjectBytes, hasSeen: boolean, sibling: Omit<Sibling, 'dot'>, counter: number): Buffer {
+  const clock = hasSeen ? new Map(decodeObject(on).clock) : new Map();
+  clock.set(other, counter);
+  return encodeObject({ clock, siblings: [{ ...sibling, dot: { actor: other, counter } }] });
+}
+
+async function open(value = 5n) {
+  const scripted = await ScriptedNode.open();
+  const epoch = counterAt(scripted.world, -1_000);
+  const base = counterObject(epoch, value);
+  scripted.hold('k', base);
+  const replicas = scripted.peers.map((peer) => new Replica(peer, base));
+  const settle = async (): Promise<void> => {
+    while (replicas.map((replica) => replica.answer()).includes(true)) await scripted.advance(0);
+  };
+  return { scripted, epoch, base, replicas, settle, client: scripted.openClient() };
+}
+
+function plain(value: string): Omit<Sibling, 'dot'> {
+  return { tombstone: false, expiryMs: 0, value: Buffer.from(value) };
+}
+
+function shownIn(object: ObjectBytes | null | undefined, nowMs: number): string | undefined {
+  const [newest] = foldSiblings(object ? decodeObject(object).siblings : [], nowMs);
+  return newest === undefined || newest.tombstone ? undefined : newest.value.toString();
+}
+
+test('an increment of a counter takes one read and one write', async (t) => {
+  const { scripted, client, settle } = await open();
+  await adds(scripted, client, 2n);
+  await settle();
+  t.like(client.last(), { applied: true, previous: '7', failure: undefined });
+  t.deepEqual(
+    scripted.peers.map(({ gets, puts }) => [gets.length, puts.length]),
+    [
+      [1, 1],
+      [0, 1],
+    ],
+  );
+});
+
+test('a string that only other replicas know refuses the increment, and stays', async (t) => {
+  const { scripted, base, epoch, client, replicas, settle } = await open();
+  for (const replica of replicas) replica.held = written(base, true, plain('text'), epoch + 100);
+  await adds(scripted, client, 2n);
+  await settle();
+  t.is(client.last().failure?.code, 'NotApplicable');
+  const nowMs = scripted.world.clock.nowMs();
+  for (const held of [scripted.held('k'), ...replicas.map((replica) => replica.held)]) {
+    t.is(shownIn(held, nowMs), 'text');
+  }
+});
+
+test('a sum that is too large only with what others have added is refused, and not added', async (t) => {
+  const { scripted, base, epoch, client, replicas, settle } = await open(5n);
+  const counter = increment(startingAt({ actor: first, counter: epoch }), other, { units: INT64_MAX - 6n, scale: 0 });
+  const added = { tombstone: false, kind: COUNTER, expiryMs: 0, value: encodeCounter(counter) };
+  for (const replica of replicas) replica.held = joinBytes(base, written(base, false, added, epoch + 100));
+  await adds(scripted, client, 2n);
+  await settle();
+  t.regex(String((client.last().failure as { reason?: string }).reason), /overflow/);
+  t.is(shownIn(scripted.held('k'), scripted.world.clock.nowMs()), String(INT64_MAX - 1n));
+  await adds(scripted, client, 1n);
+  await settle();
+  t.is(client.last().previous, String(INT64_MAX));
+});
+
+/** What other nodes have written that this one does not know. */
+const elsewhere = fc.record({
+  hasSeen: fc.boolean(),
+  /** Before or after the epoch of the counter. */
+  atMs: fc.constantFrom(-500, 500),
+  kind: fc.constantFrom('text', 'number', 'added', 'deleted', 'expired'),
+  holders: fc.constantFrom<readonly number[]>([0], [0, 1]),
+  by: fc.bigInt({ min: -9n, max: 9n }),
+});
+
+test('an increment has the same result whether this node or only the replica that it reads holds a write', async (t) => {
+  await fc.assert(
+    fc.asyncProperty(elsewhere, async ({ hasSeen, atMs, kind, holders, by }) => {
+      const ends = [];
+      for (const isHeldHere of [false, true]) {
+        const { scripted, base, epoch, client, replicas, settle } = await open();
+        const nowMs = scripted.world.clock.nowMs();
+        const counter = increment(startingAt({ actor: first, counter: epoch }), other, { units: 20n, scale: 0 });
+        const sibling = {
+          text: plain('text'),
+          number: plain('100'),
+          added: { tombstone: false, kind: COUNTER, expiryMs: 0, value: encodeCounter(counter) },
+          deleted: { tombstone: true, expiryMs: 0, value: Buffer.alloc(0) },
+          expired: { ...plain('100'), expiryMs: nowMs - 100 },
+        }[kind];
+        // A counter that has seen the other's total would have it too.
+        const hasSeenBase = hasSeen && kind !== 'added' && atMs > 0;
+        const theirs = written(base, hasSeenBase, sibling, epoch + atMs * 1000);
+        for (const [place, replica] of replicas.entries()) {
+          if (holders.includes(place)) replica.held = joinBytes(base, theirs);
+        }
+        if (isHeldHere) scripted.hold('k', theirs);
+        await adds(scripted, client, by);
+        await settle();
+        const { applied, previous, failure } = client.last();
+        ends.push({ applied, previous, failure, shown: shownIn(scripted.held('k'), nowMs) });
+      }
+      t.deepEqual(ends[0], ends[1]);
+    }),
+    { numRuns: byMode(37, 150) },
+  );
+});

@@ -1,0 +1,321 @@
+import test from 'ava';
+import { UpdateJob } from '../../../../cluster/executor/jobs.js';
+import { PUT_LEADER_INELIGIBLE } from '../../../../cluster/quorum/put-status.js';
+import { encodeReply } from '../../../../cluster/routing/forwarded.js';
+import type { Change } from '../../../../cluster/updates/change.js';
+import { appendChange } from '../../../../cluster/updates/string-operations.js';
+import { decodeObject } from '../../../../cluster/versioning/codec.js';
+import { AS_LEAD } from '../../../../cluster/wire/limits.js';
+import { addressAt } from '../../address-at.js';
+import { valuesOf } from '../../fake-peer.js';
+import { actorNamed, counterAt, objectWith, partitionOfSlot, ScriptedNode, SLOT_OF_OWN } from '../../scripted-node.js';
+
+const ALONE = { n: 1, r: 1, w: 1 } as const;
+
+function setIf(condition: 'always' | 'absent' | 'present', value: string): Change {
+  const plain = { keepExpiry: false, expiryMs: 0, context: undefined, answersPrevious: false } as const;
+  return { kind: 'set', condition, value: Buffer.from(value), ...plain };
+}
+
+const DELETE: Change = { kind: 'delete', context: undefined };
+
+test('a change is decided on what a quorum holds, and written on top of it', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const client = scripted.openClient();
+  client.modify('k', setIf('absent', 'mine'));
+  await scripted.advance(0);
+  scripted.peer(0).gets[0]?.reply(objectWith({ actor: actorNamed('a'), counter: 5, value: 'theirs' }));
+  await scripted.advance(0);
+  t.like(client.last(), { failure: undefined, applied: false, previous: 'theirs', values: ['theirs'] });
+
+  client.modify('other', setIf('present', 'mine'));
+  await scripted.advance(0);
+  const theirs = { actor: actorNamed('b'), counter: counterAt(scripted.world, 1_000), value: 'theirs' };
+  scripted.peer(0).gets[1]?.reply(objectWith(theirs));
+  await scripted.advance(0);
+  const [sent] = scripted.peer(1).puts.filter(({ key }) => key === 'other');
+  t.deepEqual(sent?.values(), ['mine']);
+  t.is(decodeObject(sent?.object ?? Buffer.alloc(0)).clock.get(theirs.actor), theirs.counter);
+  sent?.reply();
+  await scripted.advance(0);
+  t.like(client.last(), { failure: undefined, applied: true, previous: 'theirs', values: ['mine'] });
+});
+
+test('of two NX sets of one key one takes effect', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const [first, second] = [scripted.openClient(), scripted.openClient()];
+  first.modify('k', setIf('absent', 'first'));
+  second.modify('k', setIf('absent', 'second'));
+  await scripted.advance(0);
+  t.deepEqual(
+    scripted.peers.map(({ gets }) => gets.length),
+    [1, 0],
+    'the second waits',
+  );
+  scripted.peer(0).gets[0]?.replySame();
+  await scripted.advance(0);
+  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
+  for (const peer of scripted.peers) peer.puts[0]?.reply();
+  await scripted.advance(0);
+  t.like(first.last(), { applied: true });
+  t.like(second.last(), { applied: false, previous: 'first', failure: undefined });
+  t.deepEqual(scripted.heldValues('k'), ['first']);
+});
+
+test('a change that can not read fails, and makes way for the next', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const client = scripted.openClient();
+  client.modify('k', DELETE, 'one');
+  scripted.openClient().modify('k', DELETE, 'two');
+  await scripted.advance(0);
+  for (const peer of scripted.peers) peer.gets[0]?.fail('timeout');
+  await scripted.advance(0);
+  t.like(client.last(), { applied: false, failure: { code: 'ReadQuorumNotMet', answered: 1, needed: 2 } });
+  t.is(scripted.peer(0).gets.length, 2);
+});
+
+test('a change that can not be written is not applied', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const client = scripted.openClient();
+  scripted.hold('k', objectWith({ actor: actorNamed('a'), counter: 5, value: 'x' }));
+  client.modify('k', DELETE);
+  await scripted.advance(0);
+  scripted.peer(0).gets[0]?.replySame();
+  await scripted.advance(0);
+  for (const peer of scripted.peers) peer.puts[0]?.fail('timeout');
+  await scripted.advance(0);
+  t.like(client.last(), { applied: false, failure: { code: 'WriteQuorumNotMet', attempted: true } });
+});
+
+test('one replica that knows of another lead ends a change, which may still persist', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const client = scripted.openClient();
+  client.modify('k', setIf('absent', 'mine'));
+  await scripted.advance(0);
+  scripted.peer(0).gets[0]?.replySame();
+  await scripted.advance(0);
+  const [put] = scripted.peer(1).puts;
+  t.is(put?.durability, AS_LEAD);
+  put?.reply(PUT_LEADER_INELIGIBLE);
+  await scripted.advance(0);
+  t.like(client.last(), { applied: false, failure: { code: 'WriteQuorumNotMet', attempted: true } });
+  // A plain put needs no lead.
+  client.put('other', 'value');
+  t.is(scripted.peer(1).puts.at(-1)?.durability, 0);
+});
+
+test('a change that writes nothing takes no put', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const client = scripted.openClient();
+  client.modify('k', DELETE);
+  await scripted.advance(0);
+  scripted.peer(0).gets[0]?.replySame();
+  await scripted.advance(0);
+  t.like(client.last(), { applied: false, failure: undefined, previous: undefined, object: undefined });
+  t.deepEqual(
+    scripted.peers.map(({ puts }) => puts.length),
+    [0, 0],
+  );
+});
+
+test('changes of one key in two databases do not wait for each other', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const client = scripted.openClient();
+  for (const db of [0, 1])
+    client.session.modify(addressAt(partitionOfSlot(SLOT_OF_OWN), db, 'k'), DELETE, undefined, () => undefined);
+  t.is(scripted.peer(0).gets.length + scripted.peer(1).gets.length, 2);
+});
+
+test('a sibling that arrived while the quorum was asked is part of what is changed', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const client = scripted.openClient();
+  client.modify('k', setIf('absent', 'mine'));
+  await scripted.advance(0);
+  scripted.hold('k', objectWith({ actor: actorNamed('a'), counter: 5, value: 'arrived' }));
+  scripted.peer(0).gets[0]?.replySame();
+  await scripted.advance(0);
+  t.like(client.last(), { applied: false, previous: 'arrived' });
+});
+
+test('a record that went out of memory while the quorum was asked is read again before the change is decided', async (t) => {
+  const before = await ScriptedNode.open({ keyspace: { ...ALONE, durability: 'log' }, nodes: 1 });
+  const disk = await before.opened.stop(before.node.hybridClock.last);
+
+  const scripted = await ScriptedNode.open({ disk, memoryBytesMax: 20_000, keyspace: { durability: 'log' } });
+  const client = scripted.openClient();
+  client.modify('k', setIf('absent', 'mine'));
+  await scripted.advance(5);
+  // While a peer is asked, another coordinator's write arrives, and is evicted from memory.
+  scripted.hold('k', objectWith({ actor: actorNamed('a'), counter: 5, value: 'arrived' }));
+  await scripted.opened.world.timers.until(scripted.node.replica.flush());
+  for (let i = 0; i < 40; i++) {
+    const value = 'x'.repeat(2_000);
+    scripted.hold(`filler${i}`, objectWith({ actor: actorNamed('b'), counter: 5, value }));
+    await scripted.opened.world.timers.until(scripted.node.replica.flush());
+  }
+  const { loads } = scripted.node.replica.stats();
+  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(20);
+  t.is(scripted.node.replica.stats().loads, loads + 1, 'the record was no longer in memory');
+  t.like(client.last(), { applied: false, previous: 'arrived' });
+  t.deepEqual(
+    scripted.peer(0).puts.filter(({ key }) => key === 'k'),
+    [],
+  );
+});
+
+test('a change that must read again and can not goes to the next lead, and makes way', async (t) => {
+  const scripted = await ScriptedNode.open({ cold: true });
+  scripted.opened.store.failReads = 'bad block';
+  const client = scripted.openClient();
+  client.modify('k', DELETE);
+  await scripted.advance(5);
+  for (const peer of scripted.peers)
+    peer.gets[0]?.reply(objectWith({ actor: actorNamed('a'), counter: 5, value: 'x' }));
+  await scripted.advance(5);
+  t.deepEqual(
+    scripted.peers.map(({ forwards }) => forwards.length),
+    [1, 0],
+  );
+  t.true(scripted.core.routing.table.isFree(addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'k').name));
+  const done = { failure: undefined, applied: true, previous: undefined, object: undefined };
+  scripted.peer(0).forwards[0]?.reply(encodeReply(done));
+  await scripted.advance(0);
+  t.like(client.last(), { applied: true, failure: undefined });
+});
+
+test('20,000 changes of one key by one client take effect in order', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 1, keyspace: ALONE });
+  const client = scripted.openClient();
+  for (let i = 0; i < 20_000; i++) client.modify('k', setIf('always', `v${i}`), `${i}`);
+  await scripted.advance(10);
+  t.deepEqual(
+    client.ended(),
+    Array.from({ length: 20_000 }, (_, i) => `${i}`),
+  );
+  t.deepEqual(valuesOf(scripted.node.replica.peek(addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'k'))), ['v19999']);
+});
+
+/** Submits a change that an earlier leader may have applied, and adds to `replies` whether it counts as applied. */
+function runAgain(scripted: ScriptedNode, change: Change, ranSince: number | undefined, replies: boolean[]): void {
+  const address = addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'k');
+  const job = new UpdateJob(address, change, undefined, (_state, _failure, applied) => replies.push(applied));
+  job.ranSince = ranSince;
+  scripted.core.routing.executor.submit(job, address);
+}
+
+test('a change whose first run has left its value at another node is applied, and W replicas get it', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const replies: boolean[] = [];
+  const run = (ranSince: number | undefined): void => runAgain(scripted, setIf('absent', 'mine'), ranSince, replies);
+  const counter = counterAt(scripted.world);
+  scripted.hold('k', objectWith({ actor: actorNamed('a'), counter, value: 'mine' }));
+  run(undefined);
+  await scripted.advance(0);
+  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
+  t.deepEqual(replies, [false]);
+  run(counter - 1);
+  await scripted.advance(0);
+  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
+  t.deepEqual(replies, [false]);
+  scripted.peer(0).puts[0]?.reply();
+  await scripted.advance(0);
+  t.deepEqual(replies, [false, true]);
+});
+
+test('a change that ran before does not count as its own what was there when it was asked for', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const replies: boolean[] = [];
+  const counter = counterAt(scripted.world);
+  scripted.hold('k', objectWith({ actor: actorNamed('a'), counter, tombstone: true }));
+  runAgain(scripted, DELETE, counter, replies);
+  await scripted.advance(0);
+  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
+  t.deepEqual(replies, [false]);
+});
+
+test('the value before a change is told as it was, though the next change of the key takes its place at once', async (t) => {
+  const alone = { ...ALONE, durability: 'log' } as const;
+  const before = await ScriptedNode.open({ keyspace: alone, nodes: 1 });
+  before.openClient().put('k', 'first');
+  await before.advance(5);
+  const disk = await before.opened.stop();
+
+  const scripted = await ScriptedNode.open({ disk, keyspace: alone, nodes: 1, cold: true });
+  const refused = scripted.openClient();
+  const next = scripted.openClient();
+  refused.modify('k', { ...setIf('absent', 'other'), answersPrevious: true } as Change);
+  next.modify('k', { ...setIf('present', 'later'), answersPrevious: true } as Change);
+  await scripted.advance(20);
+  t.like(refused.last(), { applied: false, previous: 'first' });
+  t.like(next.last(), { applied: true, previous: 'first' });
+  t.deepEqual(scripted.heldValues('k'), ['later']);
+});
+
+const incr: Change = { kind: 'increment', by: { units: 2n, scale: 0 }, isFloat: false };
+
+test('a lead that has missed nothing takes an increment where too few others can be read, and no other change', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const client = scripted.openClient();
+  client.modify('k', incr);
+  await scripted.advance(0);
+  for (const peer of [0, 1]) scripted.peer(peer).gets[0]?.fail('timeout');
+  await scripted.advance(0);
+  scripted.peer(0).puts[0]?.reply();
+  await scripted.advance(0);
+  t.like(client.last(), { failure: undefined, applied: true, previous: '2' });
+  client.modify('k', setIf('present', 'x'));
+  await scripted.advance(0);
+  for (const peer of [0, 1]) scripted.peer(peer).gets[1]?.fail('timeout');
+  await scripted.advance(0);
+  t.is(client.last().failure?.code, 'ReadQuorumNotMet');
+});
+
+test('changes that wait while others are read have their turn together, after one read, which begins once they came', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const append = appendChange(Buffer.from('+'), 100);
+  const clients = [0, 1, 2, 3].map(() => scripted.openClient());
+  for (const client of clients) client.modify('k', append);
+  await scripted.advance(0);
+  t.is(scripted.peer(0).gets.length, 1);
+  scripted.peer(0).gets[0]?.reply(undefined);
+  await scripted.advance(0);
+  t.is(scripted.peer(0).gets.length, 2, 'the first read began before the others came');
+  const late = scripted.openClient();
+  late.modify('k', append);
+  await scripted.advance(0);
+  const theirs = { actor: actorNamed('b'), counter: counterAt(scripted.world, 1_000), value: 'theirs' };
+  scripted.peer(0).gets[1]?.reply(objectWith(theirs));
+  await scripted.advance(0);
+  t.is(scripted.peers.flatMap(({ gets }) => gets).length, 3, 'one came while that read was in flight');
+  for (const peer of scripted.peers) peer.replySameToReads();
+  await scripted.advance(0);
+  for (const put of scripted.peer(0).puts) put.reply();
+  await scripted.advance(0);
+  t.deepEqual(
+    [...clients, late].map((client) => client.last().values),
+    [['+'], ['theirs+'], ['theirs++'], ['theirs+++'], ['theirs++++']],
+  );
+});
+
+test('increments of one key that wait are one write, and each is told its own sum', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const clients = [0, 1, 2, 3].map(() => scripted.openClient());
+  for (const client of clients) client.modify('k', incr);
+  await scripted.advance(0);
+  scripted.peer(0).gets[0]?.reply(undefined);
+  await scripted.advance(0);
+  scripted.peer(0).gets[1]?.replySame();
+  await scripted.advance(0);
+  t.is(scripted.peer(0).puts.length, 2);
+  for (const put of scripted.peer(0).puts) put.reply();
+  await scripted.advance(0);
+  t.deepEqual(
+    clients.map((client) => client.last().previous),
+    ['2', '4', '6', '8'],
+  );
+});

@@ -1,0 +1,170 @@
+import test from 'ava';
+import { readLeadsMessage } from '../../../../../cluster/quorum/eligibility/leads-message.js';
+import { CLAIM } from '../../../../../cluster/quorum/eligibility/limits.js';
+import type { FakePeer } from '../../../fake-peer.js';
+import { SLOT_OF_OTHERS, SLOT_OF_OWN, SLOT_OF_PEER } from '../../../scripted-node.js';
+import { LeadingNode, noteOf } from './leading-node.js';
+
+function claims({ id }: FakePeer, version: number, ...prefixes: string[]) {
+  return { node: id, in: 1, claims: { version, list: prefixes.map((prefix) => ({ prefix, number: version })) } };
+}
+
+function leaderOf(node: LeadingNode, prefix: string, slot = SLOT_OF_OWN) {
+  return node.leads.leadOf(node.placement(slot), node.keyIn(slot, prefix))?.id;
+}
+
+/** Programs on two keys with different leaders. */
+function runPrograms(node: LeadingNode, prefix: string, count: number = CLAIM.programs): void {
+  const keys = [node.keyIn(SLOT_OF_OWN, prefix), node.keyIn(SLOT_OF_PEER, prefix)].map((address) => ({ address }));
+  for (let at = 0; at < count; at++) node.leads.noteProgram(keys);
+}
+
+async function caughtUp(): Promise<LeadingNode> {
+  const node = await LeadingNode.settled();
+  node.leads.becameWhole(node.leads.lastIn);
+  return node;
+}
+
+async function claimedAfter(node: LeadingNode, ms: number = CLAIM.changeMs): Promise<string[]> {
+  await node.world.timers.advance(ms);
+  return node.leads.claimed;
+}
+
+test('a note with claims has its own code', async (t) => {
+  const [peer] = (await LeadingNode.settled()).peers;
+  const note = noteOf([claims(peer, 2, 'q:')]);
+  t.is(note[0], 4);
+  t.like(readLeadsMessage(note), { standings: [claims(peer, 2, 'q:')] });
+});
+
+test('a claim covers keys and their elements where the claimant is a primary, but no strict key', async (t) => {
+  const node = await LeadingNode.settled(4);
+  node.leads.setClaims(['q:']);
+  const element = node.keyIn(SLOT_OF_PEER, 'q:').element('field');
+  t.is(leaderOf(node, 'q:', SLOT_OF_PEER), node.self);
+  t.is(node.leads.leadOf(node.placement(SLOT_OF_PEER), element)?.id, node.self);
+  t.is(leaderOf(node, 'r:', SLOT_OF_PEER), node.peers[0].id);
+  t.is(leaderOf(node, 'q:', SLOT_OF_OTHERS), node.peers[2].id);
+  node.isStrict = true;
+  t.is(leaderOf(node, 'q:', SLOT_OF_PEER), node.peers[0].id);
+  t.deepEqual(await claimedAfter(node), []);
+});
+
+test('the longest prefix wins, then the oldest claim, in any order of arrival', async (t) => {
+  for (const isReversed of [false, true]) {
+    const node = await LeadingNode.settled();
+    const [first, second] = node.peers;
+    const said = [claims(first, 6, 'q:', 'q:a:'), claims(second, 5, 'q:')];
+    node.tell(first, ...(isReversed ? said.toReversed() : said));
+    t.deepEqual([leaderOf(node, 'q:a:'), leaderOf(node, 'q:b:')], [first.id, second.id]);
+  }
+});
+
+test('a release, a revocation or a restart ends a claim, and a late message does not revive it', async (t) => {
+  for (const end of [{ in: 1, claims: { version: 6, list: [] } }, { out: 1 }, { in: 2 }]) {
+    const node = await LeadingNode.settled();
+    const [peer] = node.peers;
+    node.tell(peer, claims(peer, 5, 'q:'));
+    node.tell(peer, { node: peer.id, in: 1, whole: 1 });
+    t.is(leaderOf(node, 'q:'), peer.id);
+    node.tell(peer, { node: peer.id, ...end });
+    node.tell(peer, claims(peer, 5, 'q:'));
+    t.is(leaderOf(node, 'q:'), node.self);
+  }
+});
+
+test('a claimant leads once all have confirmed it, and then only the claimed keys of a partition', async (t) => {
+  const node = await LeadingNode.settled();
+  node.leads.setClaims(['q:']);
+  const { became } = node.change(SLOT_OF_PEER, 'q:');
+  await node.note(node.peers[0]);
+  t.deepEqual(became, []);
+  await node.note(...node.peers);
+  t.deepEqual(became, ['begun']);
+  t.deepEqual(node.change(SLOT_OF_PEER, 'r:').became, ['went elsewhere']);
+});
+
+test('a leader confirms a claim only after its work on the claimed keys', async (t) => {
+  const node = await LeadingNode.settled();
+  const { name } = node.change(SLOT_OF_OWN, 'q:');
+  node.change(SLOT_OF_OWN, 'r:');
+  await node.note(...node.peers);
+  const { answers } = node.tell(node.peers[0], claims(node.peers[0], 1, 'q:'));
+  await node.world.timers.advance(1);
+  t.is(answers.length, 0);
+  node.locks.unlock(name);
+  await node.world.timers.advance(1);
+  t.is(answers.length, 1);
+});
+
+test('a release is published even while an earlier note is in flight', async (t) => {
+  const node = await LeadingNode.settled();
+  node.leads.setClaims(['q:']);
+  node.leads.setClaims([]);
+  await node.note(...node.peers);
+  const last = node.peers[0].queries.map(({ body }) => readLeadsMessage(body.subarray(1))).at(-1);
+  t.deepEqual(last?.kind === 'claims' && last.standings[0].claims?.list, []);
+});
+
+test('frequent programs claim their common prefix, until it is idle', async (t) => {
+  const node = await caughtUp();
+  runPrograms(node, 'q:mail:x', CLAIM.programs - 1);
+  t.deepEqual(await claimedAfter(node, CLAIM.windowMs), []);
+  runPrograms(node, 'q:mail:x', CLAIM.programs - 1);
+  t.deepEqual(await claimedAfter(node), []);
+  runPrograms(node, 'q:mail:x');
+  t.deepEqual(await claimedAfter(node, 0.75 * CLAIM.idleMs), ['q:mail:']);
+  runPrograms(node, 'q:mail:y', 1);
+  t.deepEqual(await claimedAfter(node, 0.75 * CLAIM.idleMs), ['q:mail:']);
+  t.deepEqual(await claimedAfter(node, 0.5 * CLAIM.idleMs), []);
+  t.like(node.counters, { prefix_claims: 1, prefix_releases: 1 });
+});
+
+test('no claim for changing keys, one leader, no prefix, weak quorums, or keys that are claimed', async (t) => {
+  const node = await caughtUp();
+  node.tell(node.peers[0], claims(node.peers[0], 1, 'taken:'));
+  for (const prefix of ['plain', 'with:', 'with:weak:q:', 'taken:', 'taken:q:']) runPrograms(node, prefix);
+  for (let at = 0; at < 2 * CLAIM.programs; at++) {
+    runPrograms(node, `account:${at}-`, 1);
+    node.leads.noteProgram(['one:a', 'one:b'].map((prefix) => ({ address: node.keyIn(SLOT_OF_PEER, prefix) })));
+  }
+  t.deepEqual(await claimedAfter(node), []);
+});
+
+test('claims are limited in rate and number', async (t) => {
+  const node = await caughtUp();
+  runPrograms(node, 'first:');
+  t.is((await claimedAfter(node, CLAIM.changeMs / 4)).length, 1);
+  for (let at = 0; at < 2 * CLAIM.perNodeMax; at++) runPrograms(node, `q${at}:`);
+  t.is((await claimedAfter(node, CLAIM.changeMs / 4)).length, 1);
+  t.is((await claimedAfter(node)).length, CLAIM.perNodeMax);
+});
+
+function runJobs(node: LeadingNode, prefix: string, local: number, forwarded: number, received: number): void {
+  const [own, other] = [node.keyIn(SLOT_OF_OWN, prefix), node.keyIn(SLOT_OF_PEER, prefix)];
+  for (let at = 0; at < local; at++) node.leads.noteJob(own, false);
+  for (let at = 0; at < forwarded; at++) node.leads.noteJob(other, false);
+  for (let at = 0; at < received; at++) node.leads.noteJob(own, true);
+}
+
+test('the only origin of a busy prefix claims it, releases it when others send more, and then waits', async (t) => {
+  const node = await caughtUp();
+  runJobs(node, 'user:1:', 200, 400, 0);
+  t.deepEqual(await claimedAfter(node, 3 * CLAIM.changeMs), ['user:']);
+  runJobs(node, 'user:1:', 200, 400, 400);
+  t.deepEqual(await claimedAfter(node, 3 * CLAIM.changeMs), ['user:']);
+  runJobs(node, 'user:1:', 100, 200, 600);
+  t.deepEqual(await claimedAfter(node, 3 * CLAIM.changeMs), []);
+  runJobs(node, 'user:1:', 200, 400, 0);
+  t.deepEqual(await claimedAfter(node, 3 * CLAIM.changeMs), []);
+});
+
+test('no claim for a prefix with several origins, few jobs, one key, routed clients or a heavy collection', async (t) => {
+  const node = await caughtUp();
+  runJobs(node, 'shared:', 200, 400, 200);
+  runJobs(node, 'quiet:', 100, 100, 0);
+  runJobs(node, 'single:', 0, 600, 0);
+  runJobs(node, 'routed:', 600, 0, 0);
+  runJobs(node, 'heavy:', 200, 400, 0);
+  t.deepEqual(await claimedAfter(node, 3 * CLAIM.changeMs), []);
+});

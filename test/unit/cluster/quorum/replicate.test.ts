@@ -1,0 +1,221 @@
+import test from 'ava';
+import type { ClientPut } from '../../../../cluster/executor/keys.js';
+import type { Failure } from '../../../../cluster/failure.js';
+import { replicate } from '../../../../cluster/quorum/replicate.js';
+import type { RowPut } from '../../../../cluster/quorum/row-put.js';
+import type { ObjectBytes } from '../../../../cluster/versioning/codec.js';
+import type { VersionVector } from '../../../../cluster/versioning/object.js';
+import { addressAt } from '../../address-at.js';
+import { valuesOf } from '../../fake-peer.js';
+import {
+  partitionOfSlot,
+  ScriptedNode,
+  SLOT_OF_OTHERS,
+  SLOT_OF_OWN,
+  SLOT_OF_PEER,
+  SLOT_OF_TWO_OTHERS,
+} from '../../scripted-node.js';
+
+const NOTHING_SEEN: VersionVector = new Map();
+
+function row(key: string, value: string, slot = SLOT_OF_OWN): ClientPut {
+  const written = { tombstone: false, expiryMs: 0, value: Buffer.from(value) };
+  return { address: addressAt(partitionOfSlot(slot), 0, key), context: undefined, written };
+}
+
+/** Writes the rows for a client. The result has the code of a failure, or 'done', once it has ended. */
+function put(scripted: ScriptedNode, ...rows: readonly ClientPut[]): string[] {
+  const ended: string[] = [];
+  const { session } = scripted.openClient();
+  session.putTogether(rows, (failure) => ended.push(failure?.code ?? 'done'));
+  return ended;
+}
+
+test('rows are one request for each replica, whatever their partitions, and end when W have answered', async (t) => {
+  const scripted = await ScriptedNode.open({ keyspace: { w: 3 } });
+  const ended = put(scripted, row('a', '1'), row('b', '2', SLOT_OF_PEER), row('c', '3', SLOT_OF_TWO_OTHERS));
+  t.deepEqual(scripted.heldValues('a'), ['1']);
+  t.deepEqual(scripted.heldValues('b', SLOT_OF_PEER), ['2']);
+  for (const peer of scripted.peers) {
+    t.deepEqual(peer.order, ['together']);
+    t.deepEqual(peer.groups[0]?.texts(), ['a=1', 'b=2', 'c=3']);
+  }
+  scripted.peer(0).groups[0]?.reply();
+  t.deepEqual(ended, []);
+  scripted.peer(1).groups[0]?.reply();
+  t.deepEqual(ended, ['done']);
+});
+
+test('rows with other replicas are another request', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 4 });
+  put(scripted, row('a', '1'), row('b', '2', SLOT_OF_TWO_OTHERS), row('c', '3'), row('d', '4', SLOT_OF_TWO_OTHERS));
+  const texts = scripted.peers.map((peer) => peer.groups.map((group) => group.texts()));
+  t.deepEqual(texts, [
+    [['a=1', 'c=3']],
+    [
+      ['a=1', 'c=3'],
+      ['b=2', 'd=4'],
+    ],
+    [['b=2', 'd=4']],
+  ]);
+});
+
+test('the own rows count once their batch is as safe as asked', async (t) => {
+  const scripted = await ScriptedNode.open({ keyspace: { durability: 'log' }, storeLatencyMs: 10 });
+  const ended = put(scripted, row('a', '1'), row('b', '2'));
+  t.is(scripted.peer(0).groups[0]?.durability, 1);
+  scripted.peer(0).groups[0]?.reply();
+  await scripted.advance(5);
+  t.deepEqual(ended, []);
+  await scripted.advance(20);
+  t.deepEqual(ended, ['done']);
+});
+
+test('for a primary that is down a fallback takes all rows, and without one each of them gets a hint', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 4, keyspace: { w: 3 } });
+  scripted.peer(0).up = false;
+  const ended = put(scripted, row('a', '1'), row('b', '2'));
+  t.is(scripted.peer(1).groups[0]?.standsInFor, undefined);
+  t.is(scripted.peer(2).groups[0]?.standsInFor, scripted.peer(0).id);
+  t.deepEqual(scripted.peer(2).groups[0]?.texts(), ['a=1', 'b=2']);
+  for (const peer of scripted.peers) peer.groups[0]?.reply();
+  t.deepEqual(ended, ['done']);
+
+  const alone = await ScriptedNode.open();
+  alone.peer(0).up = false;
+  const done = put(alone, row('a', '1'), row('b', '2'));
+  alone.peer(1).groups[0]?.reply();
+  t.deepEqual(done, ['done']);
+  t.deepEqual(
+    alone.hints.kept,
+    ['a', 'b'].map((key) => `${alone.peer(0).id} 0 ${key}`),
+  );
+});
+
+test('without enough nodes nothing is written', async (t) => {
+  const scripted = await ScriptedNode.open();
+  for (const peer of scripted.peers) peer.up = false;
+  t.deepEqual(put(scripted, row('a', '1'), row('b', '2')), ['WriteQuorumNotMet']);
+  t.deepEqual([scripted.held('a'), scripted.held('b')], [null, null]);
+});
+
+test('while a partition moves, its receiver gets the rows too', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 4 });
+  scripted.heldBy('own', 1, 2);
+  const ended = put(scripted, row('a', '1'), row('b', '2'));
+  for (const peer of scripted.peers) t.deepEqual(peer.groups[0]?.texts(), ['a=1', 'b=2']);
+  scripted.peer(1).groups[0]?.reply();
+  t.deepEqual(ended, []);
+  scripted.peer(0).groups[0]?.reply();
+  t.deepEqual(ended, ['done']);
+});
+
+test('if one row must be refused, none is written', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 1 });
+  const long = { tombstone: false, expiryMs: 0, value: Buffer.alloc(600_000) };
+  const rows: RowPut[] = [
+    { address: row('a', '').address, context: undefined, written: [long] },
+    { address: row('b', '').address, context: undefined, written: [long, long] },
+  ];
+  const ended: (Failure | undefined)[] = [];
+  replicate(scripted.node, rows, {}, (failure) => ended.push(failure));
+  t.is(ended[0]?.code, 'Refused');
+  t.deepEqual([scripted.held('a'), scripted.held('b')], [null, null]);
+});
+
+test('rows may replace what a writer has seen, and get siblings; the coordinator tells what it holds then', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 1 });
+  put(scripted, row('b', 'old'));
+  const { address, written } = row('a', '1');
+  const held: string[][] = [];
+  const kept: (readonly ObjectBytes[])[] = [];
+  const rows = [
+    { address, context: undefined, written: [written, { ...written, value: Buffer.from('2') }] },
+    { address: row('b', '').address, context: NOTHING_SEEN, written: [written] },
+  ];
+  replicate(scripted.node, rows, {}, (failure, objects) => {
+    t.is(failure, undefined);
+    held.push(...objects.map(valuesOf));
+    kept.push(objects);
+  });
+  t.deepEqual(held, [
+    ['2', '1'],
+    ['1', 'old'],
+  ]);
+  put(scripted, row('a', 'new'));
+  t.deepEqual(kept[0]?.map(valuesOf), held, 'later writes do not change it');
+});
+
+test('a key that is given twice has its last value', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 1 });
+  t.deepEqual(put(scripted, row('a', '1'), row('b', '2'), row('a', '3')), ['done']);
+  t.deepEqual([scripted.heldValues('a'), scripted.heldValues('b')], [['3'], ['2']]);
+});
+
+test('where too few nodes can be reached for rows of other nodes, nothing was written', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 4 });
+  for (const peer of scripted.peers) peer.up = false;
+  const ended: (Failure | undefined)[] = [];
+  const rows = [row('a', '1', SLOT_OF_OTHERS), row('b', '2', SLOT_OF_OTHERS)];
+  scripted.openClient().session.putTogether(rows, (failure) => ended.push(failure));
+  await scripted.advance(0);
+  t.is(ended.length, 1);
+  t.like(ended[0], { code: 'WriteQuorumNotMet', attempted: false });
+});
+
+test('keys that are not in memory are loaded first; what the client asks next sees all rows', async (t) => {
+  const before = await ScriptedNode.open({ nodes: 1 });
+  put(before, row('a', 'old'), row('b', 'old'));
+  const disk = await before.opened.stop(before.node.hybridClock.last);
+  const scripted = await ScriptedNode.open({ disk, cold: true, keyspace: { r: 1, w: 1 } });
+  const client = scripted.openClient();
+  const ended: string[] = [];
+  client.session.putTogether([row('a', '1'), row('b', '2')], () => ended.push('put'));
+  client.get('a');
+  client.get('b');
+  t.deepEqual(client.outcomes, []);
+  await scripted.advance(20);
+  t.deepEqual(ended, ['put']);
+  t.deepEqual(
+    client.outcomes.map(({ values }) => values),
+    [['1'], ['2']],
+  );
+  t.deepEqual(scripted.peer(0).order, ['together']);
+});
+
+test('rows wait for what the client asked of their keys before', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const client = scripted.openClient();
+  client.get('a');
+  client.session.putTogether([row('a', '1'), row('b', '2')], () => undefined);
+  t.deepEqual([scripted.held('a'), scripted.held('b')], [null, null]);
+  for (const peer of scripted.peers) for (const get of peer.gets) get.replySame();
+  await scripted.advance(0);
+  t.deepEqual([scripted.heldValues('a'), scripted.heldValues('b')], [['1'], ['2']]);
+  t.deepEqual(client.last().values, []);
+});
+
+test('if the own store fails before anything is sent, other nodes write the rows', async (t) => {
+  const scripted = await ScriptedNode.open({ keyspace: { durability: 'log' } });
+  scripted.opened.store.room.isShort = true;
+  const ended = put(scripted, row('a', '1'), row('b', '2'));
+  await scripted.advance(1);
+  t.is(scripted.peer(0).groups.length, 0);
+  t.is(scripted.peers.flatMap((peer) => peer.forwards).length, 2);
+  t.deepEqual(ended, []);
+});
+
+test('rows of other nodes are written by these, and what follows waits for them', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 4 });
+  const client = scripted.openClient(SLOT_OF_OTHERS);
+  const ended: (Failure | undefined)[] = [];
+  client.session.putTogether([row('a', '1'), row('b', '2', SLOT_OF_OTHERS)], (failure) => ended.push(failure));
+  client.put('b', '3');
+  await scripted.advance(0);
+  const forwards = scripted.peers.flatMap((peer) => peer.forwards);
+  t.is(forwards.length, 1);
+  for (const peer of scripted.peers) for (const sent of peer.puts) sent.reply();
+  t.deepEqual(ended, []);
+  forwards[0]?.fail('refused');
+  t.is(scripted.peers.flatMap((peer) => peer.forwards).length, 2, 'the next node is asked');
+});

@@ -1,0 +1,144 @@
+/** One node of a `TransferCluster`: all that hands partitions on and takes them, over a store in memory. */
+
+import type { BackgroundWork, Governor } from '../../../../../cluster/background/governor.js';
+import { Counters } from '../../../../../cluster/counters.js';
+import { Routes } from '../../../../../cluster/placement/routes.js';
+import { AntiEntropy } from '../../../../../cluster/repair/anti-entropy/anti-entropy.js';
+import { MerkleForest } from '../../../../../cluster/repair/anti-entropy/merkle-forest.js';
+import { Hints } from '../../../../../cluster/repair/handoff/hints.js';
+import { OrphanSweep } from '../../../../../cluster/repair/handoff/orphan-sweep.js';
+import { answerPull } from '../../../../../cluster/repair/pull.js';
+import { Transfer } from '../../../../../cluster/repair/rebalance/transfer.js';
+import { everyPlace, type TransferNode } from '../../../../../cluster/repair/rebalance/transfer-node.js';
+import type { NodeId } from '../../../../../cluster/ring/ring.js';
+import { Identity } from '../../../../../cluster/storage/disk/identity.js';
+import { type MemoryDisk, MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
+import { recoverJournal } from '../../../../../cluster/storage/journal/journal-recovery.js';
+import { Replica } from '../../../../../cluster/storage/replica/replica.js';
+import { HybridClock } from '../../../../../cluster/versioning/hybrid-clock.js';
+import { QUERY_KIND, Queries } from '../../../../../cluster/wire/queries.js';
+import type { ManualWorld } from '../../storage/disk/manual-world.js';
+import { shownValue } from '../../storage/replica/opened-replica.js';
+import { Links } from './linked-peer.js';
+import type { SharedView } from './shared-view.js';
+import type { TransferCluster } from './transfer-cluster.js';
+
+export const RETIRE_AFTER_MS = 6_000;
+const GRACE_MS = 86_400_000;
+
+/** Lets all background work through, until it is stopped. */
+export class OpenGovernor implements Governor {
+  stopped = false;
+  readonly admitted = new Map<BackgroundWork, number>();
+
+  admit(work: BackgroundWork, units: number): Promise<boolean> {
+    this.admitted.set(work, (this.admitted.get(work) ?? 0) + units);
+    return Promise.resolve(!this.stopped);
+  }
+}
+
+/** One process of a node. */
+export class TransferMachine {
+  readonly counters = new Counters();
+  readonly queries = new Queries();
+  readonly governor: Governor;
+  readonly peers = new Links();
+  readonly hybridClock: HybridClock;
+  readonly routes: Routes;
+  readonly hints: Hints;
+  readonly transfer: Transfer;
+  /** Exchanges only when asked. */
+  readonly antiEntropy: AntiEntropy;
+  readonly sweep: OrphanSweep;
+  isGone = false;
+
+  private constructor(
+    readonly cluster: TransferCluster,
+    readonly view: SharedView,
+    readonly store: MemoryStore,
+    readonly identity: Identity,
+    readonly forest: MerkleForest,
+    readonly replica: Replica,
+  ) {
+    const { world, keyspaces } = cluster;
+    this.governor = cluster.governorOf(view.self.host);
+    this.hybridClock = new HybridClock(world.clock, { floor: identity.counterFloor });
+    const { peers } = this;
+    this.routes = new Routes(view, peers);
+    const node = {
+      // Nothing here dials: the transport is the peers' own.
+      world: { transport: undefined, ...world } as unknown as TransferNode['world'],
+      store,
+      replica,
+      forest,
+      peers,
+      routes: this.routes,
+      keyspaces,
+      counters: this.counters,
+      governor: this.governor,
+      hybridClock: this.hybridClock,
+      membership: view,
+    };
+    this.hints = new Hints(node, { bytesMax: 1_000_000, windowMs: 3_600_000 });
+    this.antiEntropy = new AntiEntropy(node, 0);
+    this.transfer = new Transfer(node, this.hints, {
+      retireAfterMs: RETIRE_AFTER_MS,
+      graceMs: GRACE_MS,
+      takesOver: () => Promise.resolve(),
+    });
+    this.sweep = new OrphanSweep(node, this.hints, GRACE_MS, this.transfer.clears);
+    this.transfer.onGone(() => {
+      this.isGone = true;
+    });
+    const { partitionCount } = forest;
+    this.queries.on(QUERY_KIND.pull, answerPull(replica, keyspaces, partitionCount, this.transfer.gave));
+    this.antiEntropy.answerOn(this.queries);
+  }
+
+  static async open(
+    cluster: TransferCluster,
+    view: SharedView,
+    disk: MemoryDisk | undefined,
+  ): Promise<TransferMachine> {
+    const { world, keyspaces } = cluster;
+    const { partitionCount } = cluster.truth;
+    const store = new MemoryStore(world.timers, { latencyMs: () => 1, ...(disk && { disk }) });
+    const identity = await world.timers.until(Identity.open(store, world, partitionCount));
+    const memoryBytesMax = 10_000_000;
+    const recovered = await world.timers.until(recoverJournal(store, world.log, { partitionCount, memoryBytesMax }));
+    const forest = new MerkleForest(partitionCount, keyspaces);
+    const options = { partitionCount, memoryBytesMax, flushPeriodMs: 100, secret: '' };
+    const replica = new Replica(world, store, identity, options, recovered, forest);
+    replica.start();
+    const machine = new TransferMachine(cluster, view, store, identity, forest, replica);
+    await world.timers.until(machine.transfer.prepare());
+    return machine;
+  }
+
+  get id(): NodeId {
+    return this.view.self.id;
+  }
+
+  get world(): ManualWorld {
+    return this.cluster.world;
+  }
+
+  start(): void {
+    this.hints.start();
+    this.sweep.start();
+    this.transfer.start();
+  }
+
+  /** Keys of which rows are here, by their values. */
+  async rows(): Promise<Map<string, string | undefined>> {
+    const held = new Map<string, string | undefined>();
+    for (const { partition } of everyPlace({ forest: this.forest } as TransferNode)) {
+      const scan = this.replica.scans.scanPartition(partition, (rows) => {
+        for (const { address, record } of rows) held.set(address.key, shownValue(record));
+        return true;
+      });
+      await this.world.timers.until(scan);
+    }
+    return held;
+  }
+}

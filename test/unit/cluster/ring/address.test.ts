@@ -1,0 +1,75 @@
+import test from 'ava';
+import fc from 'fast-check';
+import {
+  Address,
+  addressName,
+  compareMarks,
+  elementName,
+  isElement,
+  ownerKey,
+  parseAddressName,
+} from '../../../../cluster/ring/address.js';
+
+const PARTITIONS = 64;
+const binary = fc.uint8Array({ maxLength: 6 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
+const databases = fc.nat({ max: 127 });
+
+function ownerAt(db: number, key: string): Address {
+  return Address.of(db, Buffer.from(key, 'latin1'), PARTITIONS);
+}
+
+test('an element tells its owner and its name, and lies in the partition of its owner', (t) => {
+  fc.assert(
+    fc.property(databases, binary, binary, (db, key, name) => {
+      const owner = ownerAt(db, key);
+      const element = owner.element(name);
+      t.is(element.partition, owner.partition);
+      t.is(ownerKey(element), key);
+      t.is(elementName(element), name);
+      t.true(isElement(element));
+      t.is(ownerKey(owner), key);
+      t.false(isElement(owner));
+    }),
+  );
+  const long = 'k'.repeat(65_536);
+  t.is(ownerKey(ownerAt(0, long).element('e')), long);
+});
+
+test('the elements of an owner follow each other by name, with those of nobody else between', (t) => {
+  fc.assert(
+    fc.property(databases, binary, binary, binary, binary, binary, (db, key, first, second, otherKey, other) => {
+      const owner = ownerAt(db, key);
+      const names = [first, second].sort();
+      const [from, to] = names.map((name) => owner.element(name));
+      if (from === undefined || to === undefined) return;
+      t.is(Math.sign(compareMarks(from, to)), names[0] === names[1] ? 0 : -1);
+      const stranger = ownerAt(db, otherKey).element(other);
+      const isBetween = compareMarks(from, stranger) < 0 && compareMarks(stranger, to) < 0;
+      if (otherKey !== key) t.false(isBetween);
+    }),
+  );
+});
+
+test('a usual key has the address of any other, whatever was asked for before', (t) => {
+  // The first two have one hash.
+  const keys = ['Aa', 'BB', '', '{Aa}b', 'k'.repeat(200)].map((key) => Buffer.from(key));
+  for (const key of [...keys, ...keys]) {
+    for (const [db, count] of [
+      [0, 64],
+      [0, 256],
+      [1, 256],
+    ]) {
+      const [usual, plain] = [Address.ofUsual(db, key, count), Address.of(db, key, count)];
+      t.deepEqual([usual, usual.name], [plain, plain.name]);
+    }
+  }
+});
+
+test('the name of an address gives back its database and key, so no two addresses share one', (t) => {
+  const keys = fc.string({ unit: fc.constantFrom('\0', '\x01', 'a'), maxLength: 4 });
+  fc.assert(
+    fc.property(fc.constantFrom(0, 1, 97, 128), keys, (db, key) => {
+      t.deepEqual(parseAddressName(addressName(db, key)), { db, key });
+    }),
+  );
+});

@@ -1,0 +1,503 @@
+import test from 'ava';
+import { FieldWriter } from '../../../../cluster/bytes/byte-fields.js';
+import { readU64 } from '../../../../cluster/bytes/words.js';
+import { PUT_LEADER_INELIGIBLE, PUT_STORED, PUT_STORED_WITH_MORE } from '../../../../cluster/quorum/put-status.js';
+import type { NodeId } from '../../../../cluster/ring/ring.js';
+import {
+  appendRequest,
+  decodeReply,
+  encodeRequest,
+  type ForwardedRequest,
+} from '../../../../cluster/routing/forwarded.js';
+import { answerKeyCount } from '../../../../cluster/services/scan/key-count.js';
+import { BUFFER, FSYNC, LOG } from '../../../../cluster/storage/replica/replica.js';
+import { bitfieldChange } from '../../../../cluster/updates/bitfield.js';
+import { appendChange, setBitChange, setRangeChange } from '../../../../cluster/updates/string-operations.js';
+import { highestCounter, versionFingerprint } from '../../../../cluster/versioning/encoded.js';
+import { COUNTER_MAX } from '../../../../cluster/versioning/hybrid-clock.js';
+import { encodeStamp } from '../../../../cluster/wire/forward-stamp.js';
+import { KEY_BYTES_MAX, QUIET_LINES_MAX } from '../../../../cluster/wire/limits.js';
+import type { Inbound } from '../../../../cluster/wire/peer-service.js';
+import { QUERY_KIND, Queries } from '../../../../cluster/wire/queries.js';
+import { addressAt } from '../../address-at.js';
+import { valuesOf } from '../../fake-peer.js';
+import type { FirstLeads } from '../../first-leads.js';
+import {
+  actorNamed,
+  counterAt,
+  FORWARD_WITHIN_MS,
+  objectWith,
+  partitionOfSlot,
+  RUN_AGAIN_MS,
+  ScriptedNode,
+  type ScriptedOptions,
+  SLOT_OF_OTHERS,
+  SLOT_OF_OWN,
+  VALUE_BYTES_MAX,
+} from '../../scripted-node.js';
+import { PARTITIONS } from '../storage/replica/opened-replica.js';
+
+const PARTITION = partitionOfSlot(SLOT_OF_OWN);
+const OLD = objectWith({ actor: actorNamed('a'), counter: 5, value: 'old' });
+const NEW = objectWith({ actor: actorNamed('a'), counter: 9, value: 'new' });
+
+/** The link that requests came in by: keeps the replies. */
+class Replies implements Inbound {
+  readonly puts: [number, number][] = [];
+  readonly gets: [number, boolean, string[]][] = [];
+  readonly forwards: [number, Buffer][] = [];
+  readonly declined: number[] = [];
+  readonly remoteAddress = 'there:1';
+
+  constructor(readonly peerId = 'f'.repeat(40) as NodeId) {}
+
+  replyPut(requestId: number, status: number): void {
+    this.puts.push([requestId, status]);
+  }
+
+  replyGet(requestId: number, same: boolean, object: Buffer | undefined, objectLength: number): void {
+    this.gets.push([requestId, same, valuesOf(object?.subarray(0, objectLength))]);
+  }
+
+  replyForward(requestId: number, body: Buffer): void {
+    this.forwards.push([requestId, Buffer.from(body)]);
+  }
+
+  decline(requestId: number): void {
+    this.declined.push(requestId);
+  }
+}
+
+/** As another node sends an operation `agoUs` before now. */
+function stamped(request: ForwardedRequest, sentUs = 0): Buffer {
+  return Buffer.concat([
+    encodeStamp({ process: 7, sentUs, withinMs: FORWARD_WITHIN_MS }),
+    encodeRequest(request, PARTITIONS),
+  ]);
+}
+
+async function open(options: ScriptedOptions = {}) {
+  const scripted = await ScriptedNode.open(options);
+  const queries = new Queries();
+  queries.on(QUERY_KIND.countKeys, answerKeyCount(scripted.node.replica));
+  return { scripted, requests: scripted.core.serve(queries), replies: new Replies() };
+}
+
+/** Hands on bytes that are overwritten after the call, as a receive buffer is. */
+function transient<T>(bytes: Buffer, use: (slice: Buffer) => T): T {
+  const slice = Buffer.from(bytes);
+  const result = use(slice);
+  slice.fill(0xee);
+  return result;
+}
+
+test('a put is merged and acknowledged when it is as safe as asked', async (t) => {
+  const { scripted, requests, replies } = await open();
+  transient(OLD, (object) => requests.put(replies, 1, addressAt(PARTITION, 0, 'k'), BUFFER, object));
+  t.deepEqual(replies.puts, [[1, 0]]);
+  t.deepEqual(scripted.heldValues('k'), ['old']);
+  transient(NEW, (object) => requests.put(replies, 2, addressAt(PARTITION, 0, 'k'), LOG, object));
+  t.is(replies.puts.length, 1);
+  await scripted.advance(5);
+  t.deepEqual(replies.puts[1], [2, 0]);
+  t.deepEqual(scripted.heldValues('k'), ['new']);
+  transient(OLD, (object) => requests.put(replies, 3, addressAt(PARTITION, 0, 'k'), LOG, object));
+  t.deepEqual(replies.puts[2], [3, 0]);
+  t.deepEqual(scripted.heldValues('k'), ['new']);
+});
+
+test('what a node writes as a lead is refused while it is out', async (t) => {
+  const { scripted, requests, replies } = await open();
+  t.false(requests.refusesLead(replies, 1));
+  (scripted.node.leads as FirstLeads).out.add(replies.peerId);
+  t.true(requests.refusesLead(replies, 2));
+  t.deepEqual(replies.puts, [[2, PUT_LEADER_INELIGIBLE]]);
+});
+
+test('a put that compares is told whether this node holds more than the object includes', async (t) => {
+  const { scripted, requests, replies } = await open();
+  const newer = objectWith({ actor: actorNamed('d'), counter: 5, value: 'beside' });
+  const compare = (id: number, durability: typeof BUFFER | typeof LOG, object: Buffer): void =>
+    transient(object, (slice) => requests.put(replies, id, addressAt(PARTITION, 0, 'k'), durability, slice, true));
+  compare(1, BUFFER, OLD);
+  compare(2, BUFFER, NEW);
+  compare(3, BUFFER, OLD);
+  compare(4, LOG, newer);
+  await scripted.advance(5);
+  t.deepEqual(replies.puts, [
+    [1, PUT_STORED],
+    [2, PUT_STORED],
+    [3, PUT_STORED_WITH_MORE],
+    [4, PUT_STORED_WITH_MORE],
+  ]);
+});
+
+test('a put in the place of another node is acknowledged when both the object and the hint are as safe as asked', async (t) => {
+  const { scripted, requests, replies } = await open();
+  const target = scripted.peer(1).id;
+  transient(OLD, (object) => requests.putHinted(replies, 1, target, addressAt(PARTITION, 0, 'k'), BUFFER, object));
+  t.deepEqual(replies.puts, [[1, 0]]);
+  transient(NEW, (object) => requests.putHinted(replies, 2, target, addressAt(PARTITION, 0, 'k'), LOG, object));
+  await scripted.advance(10);
+  t.is(replies.puts.length, 1, 'the hint is not stored yet');
+  scripted.hints.waiters[0]?.stored(undefined);
+  t.deepEqual(replies.puts[1], [2, 0]);
+  transient(NEW, (object) => requests.putHinted(replies, 3, target, addressAt(PARTITION, 0, 'k'), FSYNC, object));
+  scripted.hints.waiters[1]?.stored({ code: 'StoreFailed', reason: 'disk full' });
+  await scripted.advance(10);
+  t.is(replies.puts[2]?.[0], 3);
+  t.not(replies.puts[2]?.[1], 0);
+  t.deepEqual(scripted.hints.kept, [`${target} 0 k 0`, `${target} 0 k 1`, `${target} 0 k 2`]);
+  t.deepEqual(scripted.heldValues('k'), ['new']);
+});
+
+test('objects that came together are merged in one step, and answered as one', async (t) => {
+  const { scripted, requests, replies } = await open();
+  const addresses = ['a', 'b'].map((key) => addressAt(PARTITION, 0, key));
+  const target = '1'.repeat(40) as NodeId;
+  transient(NEW, (slice) =>
+    requests.putTogether(replies, 1, undefined, { addresses, objects: [slice, slice], isWhole: true }, BUFFER),
+  );
+  t.deepEqual(replies.puts, [[1, PUT_STORED]]);
+  t.deepEqual([scripted.heldValues('a'), scripted.heldValues('b')], [['new'], ['new']]);
+  transient(NEW, (slice) =>
+    requests.putTogether(replies, 2, target, { addresses, objects: [slice, slice], isWhole: true }, LOG),
+  );
+  await scripted.advance(5);
+  t.is(replies.puts.length, 1, 'the hints are not safe yet');
+  t.deepEqual(
+    scripted.hints.kept,
+    ['a', 'b'].map((key) => `${target} 0 ${key} ${LOG}`),
+  );
+  for (const waiter of scripted.hints.waiters) waiter.stored(undefined);
+  t.deepEqual(replies.puts.slice(1), [[2, PUT_STORED]]);
+});
+
+test('of objects that came together none is taken if one is of an impossible time', async (t) => {
+  const { scripted, requests, replies } = await open();
+  const future = objectWith({ actor: actorNamed('a'), counter: COUNTER_MAX + 1, value: 'future' });
+  const addresses = ['a', 'b'].map((key) => addressAt(PARTITION, 0, key));
+  requests.putTogether(replies, 1, undefined, { addresses, objects: [NEW, future], isWhole: true }, BUFFER);
+  t.is(replies.puts.length, 1);
+  t.not(replies.puts[0]?.[1], PUT_STORED);
+  t.deepEqual([scripted.held('a'), scripted.held('b')], [null, null]);
+});
+
+test('objects for keys that must be loaded wait for all of them', async (t) => {
+  const before = await ScriptedNode.open({ nodes: 1 });
+  before.openClient().put('b', 'stored');
+  const disk = await before.opened.stop(before.node.hybridClock.last);
+  const { scripted, requests, replies } = await open({ disk, cold: true });
+  const addresses = ['a', 'b'].map((key) => addressAt(PARTITION, 0, key));
+  transient(NEW, (slice) =>
+    requests.putTogether(replies, 1, undefined, { addresses, objects: [slice, slice], isWhole: true }, BUFFER),
+  );
+  t.deepEqual(replies.puts, []);
+  await scripted.advance(20);
+  t.deepEqual(replies.puts, [[1, PUT_STORED]]);
+  t.deepEqual(scripted.heldValues('a'), ['new']);
+  t.deepEqual(scripted.heldValues('b').toSorted(), ['new', 'stored']);
+});
+
+test('a put into a key that must be loaded waits for it', async (t) => {
+  const before = await ScriptedNode.open();
+  before.hold('k', NEW);
+  const disk = await before.opened.stop();
+  const { scripted, requests, replies } = await open({ disk, cold: true });
+  transient(OLD, (object) => requests.put(replies, 1, addressAt(PARTITION, 0, 'k'), BUFFER, object));
+  requests.get(replies, 2, addressAt(PARTITION, 0, 'k'), 0);
+  t.deepEqual(replies.puts, []);
+  await scripted.advance(10);
+  t.deepEqual(replies.puts, [[1, 0]]);
+  t.deepEqual(replies.gets, [[2, false, ['new']]]);
+});
+
+test('a store that fails, and one that does not keep up, are told apart', async (t) => {
+  const failing = await open();
+  failing.scripted.opened.store.failWrites = 'disk full';
+  transient(OLD, (object) => failing.requests.put(failing.replies, 1, addressAt(PARTITION, 0, 'k'), LOG, object));
+  await failing.scripted.advance(5);
+  const [, failed] = failing.replies.puts[0] ?? [];
+  t.true(failed !== undefined && failed !== 0);
+
+  const full = await open({ memoryBytesMax: 10_000 });
+  full.scripted.opened.store.failWrites = 'disk full';
+  full.scripted.hold('big', objectWith({ actor: actorNamed('a'), counter: 5, value: 'x'.repeat(12_000) }));
+  transient(OLD, (object) => full.requests.put(full.replies, 1, addressAt(PARTITION, 0, 'k'), BUFFER, object));
+  await full.scripted.advance(1);
+  const [, overloaded] = full.replies.puts[0] ?? [];
+  t.true(overloaded !== undefined && overloaded !== 0 && overloaded !== failed);
+});
+
+test('an object of an impossible time is refused and poisons no clock; the log says so now and then', async (t) => {
+  const { scripted, requests, replies } = await open();
+  const counter = COUNTER_MAX + 1;
+  const future = objectWith({ actor: actorNamed('a'), counter, value: 'x' });
+  for (let id = 1; id <= 3; id++) requests.put(replies, id, addressAt(PARTITION, 0, 'k'), BUFFER, future);
+  t.true(replies.puts.every(([, status]) => status !== 0));
+  t.is(replies.puts.length, 3);
+  t.is(scripted.held('k'), null);
+  t.is(scripted.node.counters.clock_drift_refusals, 3);
+  t.is(scripted.world.log.errors().length, 1);
+  t.true(scripted.node.hybridClock.next() <= counterAt(scripted.world, 1_000));
+  await scripted.advance(900);
+  requests.put(replies, 4, addressAt(PARTITION, 0, 'k'), BUFFER, future);
+  t.is(scripted.world.log.errors().length, 1);
+});
+
+test('what a replica takes puts its clock ahead', async (t) => {
+  const { scripted, requests, replies } = await open();
+  const counter = counterAt(scripted.world, 365 * 86_400_000);
+  const ahead = objectWith({ actor: actorNamed('a'), counter, value: 'x' });
+  requests.put(replies, 1, addressAt(PARTITION, 0, 'k'), BUFFER, ahead);
+  t.true(scripted.node.hybridClock.next() > counter);
+});
+
+test('a get answers same, different or nothing', async (t) => {
+  const { scripted, requests, replies } = await open();
+  scripted.hold('k', NEW);
+  requests.get(replies, 1, addressAt(PARTITION, 0, 'k'), versionFingerprint(NEW));
+  requests.get(replies, 2, addressAt(PARTITION, 0, 'k'), versionFingerprint(OLD));
+  requests.get(replies, 3, addressAt(PARTITION, 0, 'k'), 0);
+  requests.get(replies, 4, addressAt(PARTITION, 0, 'absent'), 0);
+  requests.get(replies, 5, addressAt(PARTITION, 0, 'absent'), versionFingerprint(OLD));
+  t.deepEqual(replies.gets, [
+    [1, true, []],
+    [2, false, ['new']],
+    [3, false, ['new']],
+    [4, true, []],
+    [5, false, []],
+  ]);
+});
+
+test('a get of a copy that was started over is declined', async (t) => {
+  const { scripted, requests, replies } = await open();
+  scripted.hold('k', OLD);
+  scripted.node.replica.setServes(PARTITION, false);
+  requests.get(replies, 1, addressAt(PARTITION, 0, 'k'), 0);
+  t.deepEqual(replies.declined, [1]);
+  scripted.node.replica.setServes(PARTITION, true);
+  requests.get(replies, 2, addressAt(PARTITION, 0, 'k'), 0);
+  t.deepEqual(replies.gets, [[2, false, ['old']]]);
+});
+
+test('a get that can not read is declined', async (t) => {
+  const { scripted, requests, replies } = await open({ cold: true });
+  scripted.opened.store.failReads = 'bad block';
+  requests.get(replies, 1, addressAt(PARTITION, 0, 'k'), 0);
+  await scripted.advance(5);
+  t.deepEqual(replies.declined, [1]);
+  t.deepEqual(replies.gets, []);
+});
+
+const KEYED = { address: addressAt(PARTITION, 0, 'k') } as const;
+const PUT: ForwardedRequest = {
+  ...KEYED,
+  kind: 'put',
+  context: undefined,
+  written: { tombstone: false, expiryMs: 0, value: Buffer.from('forwarded') },
+  asked: 0,
+};
+
+function replyOf(replies: Replies, index: number) {
+  const [id, body] = replies.forwards[index] ?? [0, Buffer.alloc(0)];
+  return { id, ...decodeReply(body) };
+}
+
+test('what is forwarded is coordinated here, and answered when that ends', async (t) => {
+  const { scripted, requests, replies } = await open();
+  transient(stamped(PUT), (body) => requests.forward(replies, 1, body));
+  t.deepEqual(replies.forwards, []);
+  scripted.peer(0).puts[0]?.reply();
+  t.like(replyOf(replies, 0), { id: 1, failure: undefined, applied: true });
+  t.deepEqual(valuesOf(replyOf(replies, 0).object), ['forwarded']);
+  t.deepEqual(scripted.heldValues('k'), ['forwarded']);
+
+  transient(stamped({ ...KEYED, kind: 'get' }), (body) => requests.forward(replies, 2, body));
+  for (const peer of scripted.peers) peer.gets[0]?.replySame();
+  t.like(replyOf(replies, 1), { id: 2, failure: undefined });
+  t.deepEqual(valuesOf(replyOf(replies, 1).object), ['forwarded']);
+
+  const change = { kind: 'delete', context: undefined } as const;
+  transient(stamped({ ...KEYED, kind: 'modify', change, asked: 0, again: false }), (body) =>
+    requests.forward(replies, 3, body),
+  );
+  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
+  scripted.peer(0).puts[1]?.reply();
+  await scripted.advance(0);
+  t.like(replyOf(replies, 2), { id: 3, failure: undefined, applied: true, previous: Buffer.from('forwarded') });
+  t.is(scripted.node.counters.forwarded_here, 3);
+});
+
+test('a write that is forwarded is given a counter above the one at which it was asked for, unless that is impossible', async (t) => {
+  const change = { kind: 'set', condition: 'always', keepExpiry: false, expiryMs: 0, value: Buffer.from('v') } as const;
+  const told = { answersPrevious: false, context: undefined } as const;
+  for (const request of [PUT, { ...KEYED, kind: 'modify', again: false, change: { ...change, ...told } } as const]) {
+    for (const isPossible of [true, false]) {
+      const { scripted, requests, replies } = await open();
+      const asked = isPossible ? counterAt(scripted.world, 365 * 86_400_000) : COUNTER_MAX + 1;
+      transient(stamped({ ...request, asked }), (body) => requests.forward(replies, 1, body));
+      for (const peer of scripted.peers) for (const get of peer.gets) get.replySame();
+      await scripted.advance(0);
+      const held = scripted.held('k');
+      t.true(held !== null && held !== undefined, request.kind);
+      t.is(held && highestCounter(held) > asked, isPossible, request.kind);
+    }
+  }
+});
+
+test('a write that arrives when it may have been given up is not run, a read is', async (t) => {
+  const { scripted, requests, replies } = await open();
+  const change = { kind: 'delete', context: undefined } as const;
+  const operations = (sentUs: number): Buffer[] =>
+    [
+      PUT,
+      { ...KEYED, kind: 'modify', change, asked: 0, again: false } as const,
+      { ...KEYED, kind: 'get' } as const,
+    ].map((request) => stamped(request, sentUs));
+  for (const [at, body] of operations(scripted.world.clock.monotonicUs()).entries())
+    requests.forward(replies, at, body);
+  t.deepEqual(replies.declined, []);
+  const sentUs = scripted.world.clock.monotonicUs();
+  await scripted.advance(RUN_AGAIN_MS);
+  for (const [at, body] of operations(sentUs).entries()) requests.forward(replies, at, body);
+  t.deepEqual(replies.declined, [0, 1]);
+  t.is(scripted.node.counters.late_forwards, 2);
+});
+
+test('a write that has to read its key first, and comes to that too late, is not run', async (t) => {
+  const { scripted, requests, replies } = await open({ cold: true, storeLatencyMs: FORWARD_WITHIN_MS + 10 });
+  requests.forward(replies, 1, stamped(PUT, scripted.world.clock.monotonicUs()));
+  await scripted.advance(FORWARD_WITHIN_MS * 4);
+  t.deepEqual(
+    replies.forwards.map(([, body]) => decodeReply(body).failure),
+    [{ code: 'WriteQuorumNotMet', answered: 0, needed: 2, attempted: false }],
+  );
+});
+
+test('what is malformed is declined and logged, and the node goes on', async (t) => {
+  const { scripted, requests, replies } = await open();
+  for (const body of [Buffer.alloc(0), Buffer.from([99]), stamped(PUT).subarray(0, 9), stamped(PUT).subarray(0, 20)]) {
+    transient(body, (slice) => requests.forward(replies, 1, slice));
+  }
+  t.deepEqual(replies.declined, [1, 1, 1, 1]);
+  t.deepEqual(replies.forwards, []);
+  const warnings = scripted.world.log.lines.filter(({ level }) => level === 'warn');
+  const reasons = warnings.map(({ fields }) => fields.reason);
+  t.deepEqual(reasons, ['it is without its stamp', 'a field is cut off']);
+  t.is(scripted.node.counters.forwarded_here, 0);
+});
+
+test('a fallback that can reach no primary itself coordinates what is forwarded to it, if the keyspace is sloppy', async (t) => {
+  for (const sloppy of [true, false]) {
+    const { scripted, requests, replies } = await open({ nodes: 4, keyspace: { w: 1, sloppy } });
+    for (const peer of scripted.peers) peer.up = false;
+    requests.forward(replies, 1, stamped({ ...PUT, address: addressAt(partitionOfSlot(SLOT_OF_OTHERS), 0, 'k') }));
+    t.deepEqual(scripted.heldValues('k', SLOT_OF_OTHERS), sloppy ? ['forwarded'] : []);
+    t.deepEqual(replies.declined, sloppy ? [] : [1]);
+    if (sloppy) t.like(replyOf(replies, 0), { id: 1, failure: undefined });
+  }
+});
+
+test('a node that is no primary of the key declines, and does not forward it once more', async (t) => {
+  const { scripted, requests, replies } = await open({ nodes: 4 });
+  requests.forward(replies, 1, stamped({ ...PUT, address: addressAt(partitionOfSlot(SLOT_OF_OTHERS), 0, 'k') }));
+  t.deepEqual(replies.declined, [1]);
+  t.deepEqual(replies.forwards, []);
+  t.deepEqual(
+    scripted.peers.map(({ order }) => order),
+    [[], [], []],
+  );
+});
+
+test('a query is answered from the own replica', async (t) => {
+  const { scripted, requests, replies } = await open();
+  scripted.hold('k', OLD);
+  transient(Buffer.from([1, 0, 0b1111]), (body) => requests.query(replies, 7, body));
+  const [id, body] = replies.forwards[0] ?? [0, Buffer.alloc(8)];
+  t.is(id, 7);
+  t.is(readU64(body, 0), 1);
+});
+
+const STEP = { kind: 'set', signed: false, bits: 8, value: 0n, overflow: 'wrap' } as const;
+
+test('what would be too long for the frames to the replicas is not coordinated, and no peer fills the log with it', async (t) => {
+  const { scripted, requests, replies } = await open();
+  const again = false;
+  const tooLong: ForwardedRequest[] = [
+    { address: addressAt(PARTITION, 0, 'k'.repeat(KEY_BYTES_MAX + 1)), kind: 'get' },
+    {
+      ...KEYED,
+      kind: 'put',
+      context: undefined,
+      written: { tombstone: false, expiryMs: 0, value: Buffer.alloc(VALUE_BYTES_MAX + 1) },
+      asked: 0,
+    },
+    ...[
+      setRangeChange(VALUE_BYTES_MAX, Buffer.of(1)),
+      setBitChange(VALUE_BYTES_MAX * 8, 1),
+      appendChange(Buffer.of(1), VALUE_BYTES_MAX + 1),
+      bitfieldChange([{ ...STEP, offset: VALUE_BYTES_MAX * 8 }]),
+    ].map((change) => ({ ...KEYED, kind: 'modify', asked: 0, again, change }) as const),
+  ];
+  for (let id = 0; id < 100; id++) {
+    for (const request of tooLong) requests.forward(replies, id, stamped(request));
+    requests.forward(replies, id, Buffer.concat([stamped(PUT), Buffer.of(id)]));
+    requests.forward(replies, id, Buffer.of(id));
+  }
+  t.is(replies.declined.length, 100 * (tooLong.length + 2));
+  t.deepEqual(replies.forwards, []);
+  t.is(scripted.heldValues('k').length, 0);
+  t.true(scripted.world.log.lines.length <= QUIET_LINES_MAX);
+});
+
+/** A frame that adds 2 to each key. */
+function increments(...keys: readonly string[]): Buffer {
+  const writer = new FieldWriter().raw(encodeStamp({ process: 7, sentUs: 0, withinMs: FORWARD_WITHIN_MS }));
+  for (const key of keys) {
+    const change = { kind: 'increment', by: { units: 2n, scale: 0 }, isFloat: false } as const;
+    const address = addressAt(PARTITION, 0, key);
+    appendRequest(writer, { kind: 'modify', address, change, asked: 1, again: false }, PARTITIONS);
+  }
+  return writer.finish();
+}
+
+function sumsIn({ forwards }: Replies): string[] {
+  return forwards.map(([id, body]) => `${id}: ${decodeReply(body).previous}`);
+}
+
+test('the requests of a frame are answered separately, and none waits for the lock of another key', async (t) => {
+  const { scripted, requests } = await open();
+  const replies = new Replies(scripted.peer(0).id);
+  const { name } = addressAt(PARTITION, 0, 'busy');
+  const { table } = scripted.core.routing;
+  const answerAll = async (): Promise<void> => {
+    for (let round = 0; round < 4; round++) {
+      for (const peer of scripted.peers) {
+        peer.replySameToReads();
+        for (const put of peer.puts) if (!put.isAnswered) put.reply();
+      }
+      await scripted.advance(0);
+    }
+  };
+  t.true(table.tryLock(name));
+  transient(increments('a', 'busy', 'b', 'a'), (body) => requests.forwardTogether(replies, 1, 4, body));
+  await answerAll();
+  t.deepEqual(sumsIn(replies).sort(), ['1: 2', '3: 2', '4: 4']);
+  t.is(scripted.held('busy'), null);
+  table.unlock(name);
+  await answerAll();
+  t.deepEqual(sumsIn(replies).slice(3), ['2: 2']);
+});
+
+test('nothing of a frame that is cut off is done, and each of its operations is declined', async (t) => {
+  const frame = increments('a', 'b');
+  const { scripted, requests } = await open();
+  for (let length = 0; length < frame.length; length++) {
+    const replies = new Replies(scripted.peer(0).id);
+    requests.forwardTogether(replies, 1, 2, frame.subarray(0, length));
+    t.deepEqual(replies.declined, [1, 2]);
+  }
+  t.is(scripted.held('a'), null);
+});

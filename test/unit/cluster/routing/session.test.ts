@@ -1,0 +1,553 @@
+import test from 'ava';
+import type { Keys } from '../../../../cluster/executor/keys.js';
+import type { WantedKey } from '../../../../cluster/executor/locked-key.js';
+import { decodeRequest, encodeReply, type ForwardedReply } from '../../../../cluster/routing/forwarded.js';
+import type { Change } from '../../../../cluster/updates/change.js';
+import { decodeObject } from '../../../../cluster/versioning/codec.js';
+import { COUNTER_MAX } from '../../../../cluster/versioning/hybrid-clock.js';
+import { addressAt } from '../../address-at.js';
+import {
+  actorNamed,
+  counterAt,
+  objectWith,
+  partitionOfSlot,
+  ScriptedNode,
+  SLOT_OF_OTHERS,
+  SLOT_OF_OWN,
+  SLOT_OF_PEER,
+} from '../../scripted-node.js';
+import { PARTITIONS } from '../storage/replica/opened-replica.js';
+
+const NOTHING_SEEN = new Map();
+const SET: Change = {
+  kind: 'set',
+  condition: 'present',
+  keepExpiry: false,
+  expiryMs: 0,
+  value: Buffer.from('changed'),
+  context: undefined,
+  answersPrevious: false,
+};
+const FOREIGN = objectWith({ actor: actorNamed('a'), counter: 5, value: 'foreign' });
+
+function replyWith(over: Partial<ForwardedReply> = {}): Buffer {
+  return encodeReply({ failure: undefined, applied: true, previous: undefined, object: undefined, ...over });
+}
+
+function wanted(...keys: readonly string[]): WantedKey[] {
+  return keys.map((key) => ({ address: addressAt(0, 0, key), reads: true }));
+}
+
+/** Lets all promises come to rest. */
+/** A disk on which a node alone wrote these keys. */
+async function diskWith(...keys: readonly string[]) {
+  const before = await ScriptedNode.open({ nodes: 1 });
+  const client = before.openClient();
+  for (const key of keys) client.put(key, 'stored', NOTHING_SEEN);
+  return before.opened.stop(before.node.hybridClock.last);
+}
+
+test('a get after a put in the same turn sees it, though the key is still being loaded', async (t) => {
+  const disk = await diskWith('k');
+  const scripted = await ScriptedNode.open({ disk, cold: true, keyspace: { r: 1, w: 1 } });
+  const client = scripted.openClient();
+  client.get('k', 'before');
+  client.put('k', 'one', null, 'put one');
+  client.get('k', 'between');
+  client.put('k', 'two', null, 'put two');
+  client.get('k', 'after');
+  t.deepEqual(client.ended(), []);
+  await scripted.advance(20);
+  t.deepEqual(client.ended(), ['before', 'put one', 'between', 'put two', 'after']);
+  t.deepEqual(
+    client.outcomes.filter(({ name }) => !name.startsWith('put')).map(({ values }) => values),
+    [['stored'], ['one'], ['two']],
+  );
+});
+
+test('what comes after a change of the same key waits for it, and sees it; other keys do not wait', async (t) => {
+  const scripted = await ScriptedNode.open();
+  scripted.hold('k', FOREIGN);
+  const client = scripted.openClient();
+  client.modify('k', SET, 'change');
+  client.get('k', 'get');
+  client.put('k', 'put', null, 'put');
+  client.get('other', 'other');
+  const [first, second] = scripted.peers;
+  t.deepEqual([first?.gets.length, second?.gets.length], [1, 1], 'the change and the other key are read');
+  second?.gets[0]?.replySame();
+  await scripted.advance(0);
+  t.deepEqual(client.ended(), ['other']);
+  first?.gets[0]?.replySame();
+  await scripted.advance(0);
+  t.deepEqual(first?.order, ['get', 'put']);
+  first?.puts[0]?.reply();
+  await scripted.advance(0);
+  t.deepEqual(client.ended(), ['other', 'change']);
+  t.deepEqual(scripted.heldValues('k'), ['changed']);
+  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
+  t.deepEqual(client.ended(), ['other', 'change', 'get']);
+  t.deepEqual(client.last().values, ['changed']);
+  t.deepEqual(scripted.heldValues('k'), ['put']);
+});
+
+test('a write waits for the gets of its key that are under way, and what follows waits for the write', async (t) => {
+  const scripted = await ScriptedNode.open();
+  scripted.hold('k', FOREIGN);
+  const [client, other] = [scripted.openClient(), scripted.openClient()];
+  client.get('k', 'first');
+  client.get('k', 'second');
+  client.put('k', 'v', null, 'put');
+  client.get('k', 'third');
+  client.put('j', 'v', null, 'put j');
+  const puts = (key: string) => scripted.peers.flatMap((each) => each.puts).filter((put) => put.key === key).length;
+  t.is(puts('k'), 0);
+  t.is(puts('j'), 2, 'another key does not wait');
+  other.put('k', 'theirs', null, 'theirs');
+  t.is(puts('k'), 2, 'another client does not wait');
+  for (const each of scripted.peers) for (const get of each.gets) if (!get.isAnswered) get.replySame();
+  t.deepEqual(client.ended(), ['first', 'second']);
+  t.is(puts('k'), 4);
+  for (const each of scripted.peers) for (const get of each.gets) if (!get.isAnswered) get.replySame();
+  t.deepEqual(client.ended(), ['first', 'second', 'third']);
+  t.deepEqual(client.last().values, ['v']);
+});
+
+test('a write waits for all gets of its key and for no other, in whatever order they end', async (t) => {
+  const orders = [
+    [0, 1, 2, 3],
+    [3, 2, 1, 0],
+    [1, 3, 0, 2],
+    [2, 0, 3, 1],
+  ];
+  for (const order of orders) {
+    const scripted = await ScriptedNode.open();
+    for (const key of ['k', 'j', 'i']) scripted.hold(key, FOREIGN);
+    const client = scripted.openClient();
+    for (const [at, key] of ['k', 'j', 'k', 'i'].entries()) client.get(key, `${at}`);
+    const gets = scripted.peers.flatMap((each) => each.gets);
+    const askedFor = (at: number) => gets.filter(({ key }) => key === ['k', 'j', 'k', 'i'][at])[at === 2 ? 1 : 0];
+    client.put('k', 'v', null, 'put');
+    const puts = () => scripted.peers.flatMap((each) => each.puts).length;
+    let left = 2;
+    for (const at of order) {
+      t.is(puts(), left === 0 ? 2 : 0);
+      askedFor(at)?.replySame();
+      if (at === 0 || at === 2) left--;
+    }
+    t.is(puts(), 2);
+    t.deepEqual(client.ended(), order.map(String));
+  }
+});
+
+test('a client is told of a change before what waited for it goes on', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 1 });
+  scripted.hold('k', FOREIGN);
+  const client = scripted.openClient();
+  client.modify('k', SET, 'change');
+  await scripted.advance(0);
+  t.deepEqual(client.ended(), ['change']);
+
+  const cold = await ScriptedNode.open({ nodes: 1, disk: await diskWith('k'), cold: true });
+  const other = cold.openClient();
+  for (const name of ['one', 'two', 'three']) other.modify('k', SET, name);
+  other.get('k', 'four');
+  await cold.advance(20);
+  t.deepEqual(other.ended(), ['one', 'two', 'three', 'four']);
+});
+
+test('other clients do not wait for what one client has forwarded', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 4 });
+  const [one, two] = [scripted.openClient(SLOT_OF_OTHERS), scripted.openClient(SLOT_OF_OTHERS)];
+  one.put('k', 'v');
+  two.get('k');
+  t.is(scripted.peer(2).forwards.length, 2);
+});
+
+test('what is forwarded holds back the same key of the same client, in order, and nothing else', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 4 });
+  const client = scripted.openClient(SLOT_OF_OTHERS);
+  client.put('k', 'one', null, 'put one');
+  client.get('k', 'get');
+  client.modify('k', SET, 'change');
+  client.put('k', 'two', null, 'put two');
+  client.get('other', 'other');
+  const { forwards } = scripted.peer(2);
+  const kinds = (): string[] =>
+    forwards.map(
+      ({ body }) => `${decodeRequest(body, PARTITIONS).kind} ${decodeRequest(body, PARTITIONS).address.key}`,
+    );
+  t.deepEqual(kinds(), ['put k', 'get other']);
+  forwards[1]?.reply(replyWith());
+  t.deepEqual(client.ended(), ['other']);
+  forwards[0]?.reply(replyWith());
+  t.deepEqual(kinds(), ['put k', 'get other', 'get k']);
+  forwards[2]?.reply(replyWith({ object: FOREIGN }));
+  await scripted.advance(0);
+  t.deepEqual(client.last().values, ['foreign']);
+  t.deepEqual(kinds().slice(3), ['modify k']);
+  forwards[3]?.reply(replyWith({ applied: true, previous: Buffer.from('foreign') }));
+  t.like(client.last(), { applied: true, previous: 'foreign' });
+  t.deepEqual(kinds().slice(4), ['put k']);
+  forwards[4]?.reply(replyWith());
+  t.deepEqual(client.ended(), ['other', 'put one', 'get', 'change', 'put two']);
+});
+
+function by(units: number): Change {
+  return { kind: 'increment', by: { units: BigInt(units), scale: 0 }, isFloat: false };
+}
+
+test('increments of a key that wait behind another go as one, and each is answered its own value', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 4 });
+  const client = scripted.openClient(SLOT_OF_OTHERS);
+  client.modify('k', by(1), 'first');
+  client.modify('k', by(2), 'second');
+  client.modify('k', by(3), 'third');
+  client.get('k', 'get');
+  client.modify('k', by(4), 'fourth');
+  client.modify('k', by(-5), 'fifth');
+  const { forwards } = scripted.peer(2);
+  const asked = (): unknown[] =>
+    forwards.map(({ body }) => {
+      const request = decodeRequest(body, PARTITIONS);
+      return request.kind === 'modify' && request.change.kind === 'increment' ? request.change.by.units : request.kind;
+    });
+  const answers: readonly [asked: unknown, reply: string][] = [
+    [1n, '11'],
+    [5n, '16'],
+    ['get', '16'],
+    [4n, '20'],
+    [-5n, '15'],
+  ];
+  for (const [place, [expected, reply]] of answers.entries()) {
+    await scripted.advance(0);
+    t.deepEqual(asked().slice(place), [expected]);
+    forwards[place]?.reply(replyWith({ previous: Buffer.from(reply) }));
+  }
+  t.deepEqual(
+    client.outcomes.map(({ name, previous }) => [name, previous]),
+    [
+      ['first', '11'],
+      ['second', '13'],
+      ['third', '16'],
+      ['get', undefined],
+      ['fourth', '20'],
+      ['fifth', '15'],
+    ],
+  );
+});
+
+test('increments of keys that wait for each other without need are not taken together', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 4 });
+  const client = scripted.openClient(SLOT_OF_OTHERS);
+  client.modify('k', by(1), 'first', 1);
+  client.modify('k', by(2), 'second', 1);
+  client.modify('\u0001k', by(3), 'of database 0');
+  client.modify('k', by(4), 'third', 1);
+  const { forwards } = scripted.peer(2);
+  for (const expected of [1n, 2n, 3n, 4n]) {
+    await scripted.advance(0);
+    const sent = forwards.at(-1);
+    t.like(sent && decodeRequest(sent.body, PARTITIONS), {
+      address: { db: expected === 3n ? 0 : 1 },
+      change: { by: { units: expected } },
+    });
+    sent?.reply(replyWith({ previous: Buffer.from('9') }));
+  }
+  t.is(client.outcomes.length, 4);
+});
+
+test('increments that the key does not allow together are done one by one, before what came after them', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 1 });
+  const client = scripted.openClient();
+  const most = 2n ** 63n - 1n;
+  client.put('k', String(most - 5n));
+  scripted.openClient().modify('k', by(1), 'another client');
+  // While its turn is taken all that is asked of the key waits.
+  let end = (): void => undefined;
+  const turn = new Promise((resolve) => {
+    const run = (_within: Keys, ended: () => void): void => {
+      end = ended;
+    };
+    client.session.transact(wanted('k'), run, resolve);
+  });
+  for (const units of [2, 1, 3, 1]) client.modify('k', by(units), `by ${units}`);
+  client.get('k', 'get');
+  await scripted.advance(0);
+  end();
+  await turn;
+  await scripted.advance(0);
+  t.deepEqual(
+    client.outcomes.slice(1).map(({ name, previous, failure }) => [name, previous ?? failure?.code]),
+    [
+      ['by 2', String(most - 2n)],
+      ['by 1', String(most - 1n)],
+      ['by 3', 'NotApplicable'],
+      ['by 1', String(most)],
+      ['get', undefined],
+    ],
+  );
+  // Beside its text a counter keeps who has added what.
+  t.true(client.last().values?.[0]?.includes(String(most)));
+});
+
+test('one key in two databases is two keys', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 4 });
+  const client = scripted.openClient(SLOT_OF_OTHERS);
+  client.get('k', 'in 0', 0);
+  client.get('k', 'in 1', 1);
+  t.is(scripted.peer(2).forwards.length, 2);
+});
+
+test('a change runs at the first reachable primary, or here when that is this node', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const client = scripted.openClient(SLOT_OF_PEER);
+  client.modify('k', SET);
+  await scripted.advance(0);
+  t.deepEqual(
+    scripted.peers.map(({ order }) => order),
+    [['forward'], []],
+  );
+  scripted.peer(0).forwards[0]?.reply(replyWith({ applied: false }));
+  scripted.peer(0).up = false;
+  client.modify('k', SET);
+  t.deepEqual(
+    scripted.peers.map(({ order }) => order),
+    [['forward'], ['get']],
+  );
+});
+
+test('a change that is forwarded goes out after the puts of its client that wait for the key', async (t) => {
+  const before = await ScriptedNode.open({ nodes: 1 });
+  before.openClient(SLOT_OF_PEER).put('k', 'stored', NOTHING_SEEN);
+  const disk = await before.opened.stop(before.node.hybridClock.last);
+  const scripted = await ScriptedNode.open({ disk, cold: true });
+  const client = scripted.openClient(SLOT_OF_PEER);
+  client.put('k', 'v');
+  client.modify('k', SET);
+  client.get('k', 'after');
+  t.deepEqual(scripted.peer(0).order, []);
+  await scripted.advance(10);
+  t.deepEqual(scripted.peer(0).order, ['put', 'forward']);
+  t.deepEqual(client.ended(), []);
+  scripted.peer(0).puts[0]?.reply();
+  scripted.peer(0).forwards[0]?.reply(replyWith());
+  t.deepEqual(client.ended(), ['put k v', 'modify k']);
+  t.is(scripted.peer(0).gets.length + scripted.peer(1).gets.length, 1);
+});
+
+test('a transaction asks another node for a key after the puts of its client that wait for the key', async (t) => {
+  const before = await ScriptedNode.open({ nodes: 1 });
+  before.openClient(SLOT_OF_PEER).put('k', 'stored', NOTHING_SEEN);
+  const disk = await before.opened.stop(before.node.hybridClock.last);
+  const scripted = await ScriptedNode.open({ disk, cold: true });
+  const client = scripted.openClient(SLOT_OF_PEER);
+  client.put('k', 'v');
+  const address = addressAt(partitionOfSlot(SLOT_OF_PEER), 0, 'k');
+  client.session.transact(
+    [{ address, reads: true }],
+    () => undefined,
+    () => undefined,
+  );
+  await scripted.advance(10);
+  t.deepEqual(scripted.peer(0).order, ['put', 'query']);
+});
+
+test('a transaction on a key that another node leads does not wait for the own store', async (t) => {
+  const scripted = await ScriptedNode.open({ disk: await diskWith('k'), cold: true });
+  const address = addressAt(partitionOfSlot(SLOT_OF_PEER), 0, 'k');
+  scripted.openClient(SLOT_OF_PEER).session.transact(
+    [{ address, reads: true }],
+    () => undefined,
+    () => undefined,
+  );
+  await scripted.advance(0);
+  t.deepEqual(scripted.peer(0).order, ['query']);
+  t.is(scripted.opened.replica.stats().loads, 0);
+});
+
+test('what a change left behind elsewhere is superseded by the next plain put of its client here', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const client = scripted.openClient(SLOT_OF_PEER);
+  client.modify('k', SET);
+  client.put('k', 'later', null, 'later');
+  await scripted.advance(0);
+  // The peer's clock is ahead, and its PUT has not reached this node yet.
+  const changed = { actor: actorNamed('a'), counter: counterAt(scripted.world, 5_000), value: 'changed' };
+  scripted.peer(0).forwards[0]?.reply(replyWith({ object: objectWith(changed) }));
+  const { clock, siblings } = decodeObject(scripted.held('k', SLOT_OF_PEER) ?? Buffer.alloc(0));
+  t.is(clock.get(changed.actor), changed.counter);
+  t.deepEqual(
+    siblings.map(({ value }) => value.toString()),
+    ['later'],
+  );
+  t.true((siblings[0]?.dot.counter ?? 0) > changed.counter);
+});
+
+test('an object of an impossible time that a change brought back is not kept', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const client = scripted.openClient(SLOT_OF_PEER);
+  client.modify('k', SET);
+  await scripted.advance(0);
+  const counter = COUNTER_MAX + 1;
+  scripted
+    .peer(0)
+    .forwards[0]?.reply(replyWith({ object: objectWith({ actor: actorNamed('a'), counter, value: 'x' }) }));
+  t.is(client.outcomes.length, 1);
+  t.is(scripted.held('k', SLOT_OF_PEER), null);
+  t.is(scripted.node.counters.clock_drift_refusals, 1);
+});
+
+test('50,000 operations that wait for one key go on without going over the queue each time', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 4 });
+  const client = scripted.openClient(SLOT_OF_OTHERS);
+  const { forwards } = scripted.peer(2);
+  const count = 50_000;
+  let ended = 0;
+  for (let i = 0; i < count; i++) {
+    client.session.get(addressAt(partitionOfSlot(SLOT_OF_OTHERS), 0, 'k'), i, (name) => {
+      if (name === ended) ended++;
+    });
+  }
+  const reply = replyWith();
+  for (let i = 0; i < count; i++) forwards[i]?.reply(reply);
+  t.is(ended, count);
+});
+
+test('an operation that is asked for while a waiting one is let go queues up behind', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 4 });
+  const client = scripted.openClient(SLOT_OF_OTHERS);
+  const keys = (): string[] => scripted.peer(2).forwards.map(({ body }) => decodeRequest(body, PARTITIONS).kind);
+  client.session.get(addressAt(partitionOfSlot(SLOT_OF_OTHERS), 0, 'k'), undefined, () =>
+    client.modify('k', SET, 'asked last'),
+  );
+  client.put('k', 'v', null, 'asked second');
+  scripted.peer(2).forwards[0]?.reply(replyWith());
+  t.deepEqual(keys(), ['get', 'put']);
+  scripted.peer(2).forwards[1]?.reply(replyWith());
+  await scripted.advance(0);
+  t.deepEqual(keys(), ['get', 'put', 'modify']);
+});
+
+test('a session that is gone leaves nothing waiting', async (t) => {
+  const scripted = await ScriptedNode.open();
+  scripted.openClient(SLOT_OF_OWN).modify('k', SET);
+  await scripted.advance(0);
+  // Nobody listens any more; another client's change must come to its turn all the same.
+  scripted.peer(0).gets[0]?.fail('timeout');
+  scripted.peer(1).gets[0]?.fail('timeout');
+  await scripted.advance(0);
+  const other = scripted.openClient(SLOT_OF_OWN);
+  other.modify('k', SET);
+  await scripted.advance(0);
+  scripted.peer(0).gets[1]?.replySame();
+  await scripted.advance(0);
+  t.like(other.last(), { failure: undefined, applied: false });
+});
+
+/** Turns of one client, which end when they are told to. */
+async function turns() {
+  const scripted = await ScriptedNode.open({ nodes: 1 });
+  const client = scripted.openClient();
+  const begun: string[] = [];
+  const ends = new Map<string, () => void>();
+  return {
+    scripted,
+    client,
+    begun,
+    turn: (name: string, ...keys: readonly string[]): Promise<unknown> =>
+      new Promise((resolve) => {
+        const run = (_within: Keys, end: () => void): void => {
+          begun.push(name);
+          ends.set(name, end);
+        };
+        client.session.transact(wanted(...keys), run, resolve);
+      }),
+    end(name: string): Promise<void> {
+      ends.get(name)?.();
+      return scripted.advance(0);
+    },
+  };
+}
+
+test('a turn on several keys waits for what was asked before it, and what is asked later waits for its end', async (t) => {
+  const { scripted, client, begun, turn, end } = await turns();
+  const both = [turn('first', 'a', 'b', 'a'), turn('second', 'b', 'c')];
+  client.get('b', 'get b');
+  client.get('d', 'get d');
+  await scripted.advance(0);
+  t.deepEqual([begun, client.ended()], [['first'], ['get d']]);
+  await end('first');
+  t.deepEqual([begun, client.ended()], [['first', 'second'], ['get d']], 'they share one transaction');
+  await end('second');
+  await Promise.all(both);
+  t.deepEqual(client.ended(), ['get d', 'get b']);
+});
+
+test('a turn whose keys are in two transactions waits for the end of both', async (t) => {
+  const { scripted, begun, turn, end } = await turns();
+  const first = turn('first', 'a');
+  await scripted.advance(0);
+  const second = turn('second', 'b');
+  await scripted.advance(0);
+  t.deepEqual(begun, ['first', 'second'], 'neither waits for the other');
+  const third = turn('third', 'a', 'b');
+  const fourth = turn('fourth', 'b');
+  for (const [name, ended] of [
+    ['first', first],
+    ['second', second],
+  ] as const) {
+    t.deepEqual(begun, ['first', 'second']);
+    await end(name);
+    await ended;
+  }
+  await scripted.advance(0);
+  t.deepEqual(begun, ['first', 'second', 'third']);
+  await end('third');
+  await third;
+  await scripted.advance(0);
+  await end('fourth');
+  await fourth;
+});
+
+test('a turn waits for the gets of its keys that are under way', async (t) => {
+  const scripted = await ScriptedNode.open();
+  scripted.hold('k', FOREIGN);
+  const client = scripted.openClient();
+  client.get('k', 'get');
+  let isBegun = false;
+  const begin = (): void => {
+    isBegun = true;
+  };
+  client.session.transact(wanted('k'), begin, () => undefined);
+  await scripted.advance(0);
+  t.false(isBegun);
+  for (const peer of scripted.peers) for (const asked of peer.gets) asked.replySame();
+  t.deepEqual(client.ended(), ['get']);
+  await scripted.advance(0);
+  for (const peer of scripted.peers) peer.replySameToReads();
+  await scripted.advance(0);
+  t.true(isBegun);
+});
+
+test('a turn on two keys that its client holds as one does not wait for itself', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const client = scripted.openClient();
+  client.get('k', 'get', 1);
+  const keys = [addressAt(0, 1, 'k'), addressAt(0, 0, '\u0001k')];
+  let isBegun = false;
+  const begin = (): void => {
+    isBegun = true;
+  };
+  client.session.transact(
+    keys.map((address) => ({ address, reads: false })),
+    begin,
+    () => undefined,
+  );
+  await scripted.advance(0);
+  t.false(isBegun);
+  for (const peer of scripted.peers) for (const asked of peer.gets) asked.replySame();
+  await scripted.advance(0);
+  t.true(isBegun);
+});

@@ -1,0 +1,149 @@
+import test from 'ava';
+import { decodeRequest, encodeReply } from '../../../../cluster/routing/forwarded.js';
+import { LEADER_CHECK_MS, LEADER_WAIT_MS_MAX, ROUNDS_MAX } from '../../../../cluster/routing/limits.js';
+import type { Change } from '../../../../cluster/updates/change.js';
+import type { SentBody } from '../../fake-peer.js';
+import {
+  actorNamed,
+  type Client,
+  counterAt,
+  HEDGE_DELAY_MS,
+  objectWith,
+  ScriptedNode,
+  type ScriptedOptions,
+  SLOT_OF_OTHERS,
+} from '../../scripted-node.js';
+import { PARTITIONS } from '../storage/replica/opened-replica.js';
+
+const DELETE: Change = { kind: 'delete', context: undefined };
+const NOTHING = { failure: undefined, applied: false, previous: undefined, object: undefined };
+const WITHIN_MS = 500;
+const TRIP_MS = 3;
+const CLOCKS_APART_MS = 20;
+const FIRST = 2;
+const SECOND = 1;
+
+interface Story {
+  readonly scripted: ScriptedNode;
+  readonly client: Client;
+}
+
+/** A node that coordinates none of the client's keys. */
+async function open(options: ScriptedOptions = {}): Promise<Story> {
+  const scripted = await ScriptedNode.open({ nodes: 4, forwardWithinMs: WITHIN_MS, ...options });
+  for (const peer of scripted.peers) peer.tripUs = TRIP_MS * 1000;
+  return { scripted, client: scripted.openClient(SLOT_OF_OTHERS) };
+}
+
+function forwarded(scripted: ScriptedNode): number[] {
+  return [FIRST, SECOND, 0].map((index) => scripted.peer(index).forwards.length);
+}
+
+function askedOf(sent: SentBody | undefined): number {
+  const request = decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS);
+  return request.kind === 'put' ? request.asked : -1;
+}
+
+test('a write has one coordinator at a time, however long that one is silent', async (t) => {
+  const { scripted, client } = await open();
+  client.put('k', 'v');
+  client.modify('other', DELETE);
+  await scripted.advance(3 * WITHIN_MS);
+  t.deepEqual(forwarded(scripted), [2, 0, 0]);
+  const [put, change] = scripted.peer(FIRST).forwards;
+  t.is(put?.withinMs, HEDGE_DELAY_MS, 'a put has little time to begin, as others could take it too');
+  t.is(change?.withinMs, WITHIN_MS);
+  put?.reply(encodeReply(NOTHING));
+  t.is(client.last().failure, undefined);
+});
+
+test('the next is asked once the first can not begin the write any more', async (t) => {
+  const { scripted, client } = await open();
+  client.put('k', 'v');
+  scripted.peer(FIRST).forwards[0]?.fail('unreachable');
+  await scripted.advance(HEDGE_DELAY_MS + TRIP_MS + CLOCKS_APART_MS - 1);
+  t.deepEqual(forwarded(scripted), [1, 0, 0]);
+  await scripted.advance(3);
+  t.deepEqual(forwarded(scripted), [1, 1, 0]);
+  scripted.peer(SECOND).forwards[0]?.reply(encodeReply(NOTHING));
+  t.is(client.last().failure, undefined);
+});
+
+test('nodes that all stood still, and declined what came late, are asked again', async (t) => {
+  const { scripted, client } = await open({ keyspace: { sloppy: false } });
+  client.put('k', 'v');
+  for (const index of [FIRST, SECOND, 0]) scripted.peer(index).forwards[0]?.fail('refused');
+  t.deepEqual(forwarded(scripted), [2, 1, 1]);
+  scripted.peer(FIRST).forwards[1]?.reply(encodeReply(NOTHING));
+  t.is(client.last().failure, undefined);
+});
+
+test('a write that every node keeps declining is given up', async (t) => {
+  const { scripted, client } = await open({ keyspace: { sloppy: false } });
+  client.put('k', 'v');
+  for (let round = 0; round < ROUNDS_MAX; round++) {
+    for (const index of [FIRST, SECOND, 0]) scripted.peer(index).forwards[round]?.fail('refused');
+  }
+  t.deepEqual(client.last().failure, { code: 'WriteQuorumNotMet', answered: 0, needed: 2, attempted: false });
+});
+
+test('a change that comes back late goes to its lead again, and to no other while that one is there', async (t) => {
+  const { scripted, client } = await open();
+  const failure = { code: 'WriteQuorumNotMet', answered: 0, needed: 2, attempted: false } as const;
+  client.modify('k', DELETE);
+  await scripted.advance(WITHIN_MS);
+  scripted.peer(FIRST).forwards[0]?.fail('refused');
+  t.deepEqual(forwarded(scripted), [1, 0, 0]);
+  await scripted.advance(LEADER_CHECK_MS);
+  t.deepEqual(forwarded(scripted), [2, 0, 0]);
+  await scripted.advance(WITHIN_MS);
+  scripted.peer(FIRST).forwards[1]?.reply(encodeReply({ ...NOTHING, failure }));
+  await scripted.advance(LEADER_CHECK_MS);
+  t.deepEqual(forwarded(scripted), [3, 0, 0]);
+  scripted.peer(FIRST).forwards[2]?.fail('refused');
+  scripted.peer(FIRST).up = false;
+  await scripted.advance(LEADER_CHECK_MS);
+  t.deepEqual(forwarded(scripted), [3, 1, 0]);
+});
+
+test('a change that is late each time is given up, and nothing was written', async (t) => {
+  const { scripted, client } = await open();
+  client.modify('k', DELETE);
+  const rounds = Math.ceil(LEADER_WAIT_MS_MAX / WITHIN_MS) + 1;
+  for (let round = 0; round < rounds; round++) {
+    t.deepEqual(client.ended(), []);
+    await scripted.advance(WITHIN_MS);
+    scripted.peer(FIRST).forwards[round]?.fail('refused');
+  }
+  t.deepEqual(forwarded(scripted), [rounds, 0, 0]);
+  t.deepEqual(client.last().failure, { code: 'WriteQuorumNotMet', answered: 0, needed: 2, attempted: false });
+});
+
+test('a put goes to a faster primary while the first of the list is slow', async (t) => {
+  const { scripted, client } = await open();
+  scripted.peer(FIRST).getUs = 100_000;
+  client.put('a', 'v');
+  t.deepEqual(forwarded(scripted), [0, 1, 0]);
+  t.is(scripted.node.counters.hedged_puts, 1);
+  scripted.peer(FIRST).getUs = 300;
+  client.put('b', 'v');
+  t.deepEqual(forwarded(scripted), [1, 1, 0]);
+});
+
+test('but not where a get may miss it there', async (t) => {
+  const weak = await open({ keyspace: { r: 1, w: 1 } });
+  weak.scripted.peer(FIRST).getUs = 100_000;
+  weak.client.put('a', 'v');
+  t.deepEqual(forwarded(weak.scripted), [1, 0, 0]);
+});
+
+test('a put at another primary is told to come after all that the client was told before', async (t) => {
+  const { scripted, client } = await open();
+  client.put('k', 'first');
+  const counter = counterAt(scripted.world, 900);
+  const object = objectWith({ actor: actorNamed('a'), counter, value: 'first' });
+  scripted.peer(FIRST).forwards[0]?.reply(encodeReply({ ...NOTHING, object }));
+  scripted.peer(FIRST).getUs = 100_000;
+  client.put('k', 'second');
+  t.true(askedOf(scripted.peer(SECOND).forwards[0]) > counter);
+});

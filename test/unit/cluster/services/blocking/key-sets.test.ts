@@ -1,0 +1,119 @@
+import { setImmediate as settled } from 'node:timers/promises';
+import test from 'ava';
+import { Address } from '../../../../../cluster/ring/address.js';
+import type { NodeId } from '../../../../../cluster/ring/ring.js';
+import { LeadLines, type LeadParts } from '../../../../../cluster/services/blocking/lead-lines.js';
+import { FORGET_MS } from '../../../../../cluster/services/blocking/limits.js';
+import { decodeKeys, encodeKeys } from '../../../../../cluster/services/blocking/message.js';
+import { KeySplitter } from '../../../../../cluster/services/blocking/split-keys.js';
+
+const NODE = 'a' as NodeId;
+const address = Address.of(0, Buffer.from('list'), 1);
+const ADDRESSES = [address, ...Array.from({ length: 299 }, (_, at) => Address.of(0, Buffer.from(`${at}`), 1))];
+
+class Leader {
+  /** In the list at `address`. */
+  elements = 0;
+  lookups = 0;
+  nowUs = 0;
+  written: Parameters<LeadParts['listen']>[0];
+  sweep = (): void => undefined;
+  readonly served: number[] = [];
+  readonly lines = new LeadLines({
+    clock: { nowMs: () => 0, monotonicUs: () => this.nowUs },
+    timers: {
+      every: (_ms: number, sweep: () => void) => {
+        this.sweep = sweep;
+        return { stop: () => undefined };
+      },
+    } as unknown as LeadParts['timers'],
+    decodeKeys: (keys) => decodeKeys(keys, 1),
+    mayHold: ({ key }) => {
+      this.lookups++;
+      return key === address.key && this.elements > 0;
+    },
+    call: async ({ id }) => {
+      this.elements--;
+      this.served.push(id);
+      return 'served';
+    },
+    listen: (written) => {
+      this.written = written;
+    },
+  });
+
+  enter(id: number, addresses = ADDRESSES): void {
+    this.lines.changeSets(NODE, { left: [], entered: [{ id, type: 'list', keys: encodeKeys(addresses) }] });
+  }
+
+  leave(id: number): void {
+    this.lines.changeSets(NODE, { left: [id], entered: [] });
+  }
+
+  push(count: number): Promise<void> {
+    this.written?.(address);
+    this.elements += count;
+    return settled();
+  }
+}
+
+test('repeated waits on the same empty keys look at each key once', (t) => {
+  const leader = new Leader();
+  for (let id = 1; id <= 10; id++) {
+    leader.enter(id);
+    leader.leave(id);
+  }
+  t.is(leader.lookups, ADDRESSES.length);
+});
+
+test('waiters of different sets and of single keys are served in the order of their arrival', async (t) => {
+  const leader = new Leader();
+  leader.enter(1);
+  leader.lines.enter(NODE, [{ id: 2, type: 'list', address }]);
+  leader.enter(3, ADDRESSES.slice(0, 20));
+  for (const id of [4, 5]) leader.enter(id);
+  leader.leave(4);
+  await leader.push(5);
+  t.deepEqual(leader.served, [1, 2, 3, 5]);
+});
+
+test('a push before a wait wakes it, whether its set is new or known', async (t) => {
+  const leader = new Leader();
+  for (const id of [1, 2]) {
+    await leader.push(1);
+    leader.enter(id);
+    await settled();
+    t.is(leader.served.at(-1), id);
+    leader.leave(id);
+    leader.sweep();
+  }
+});
+
+test('the sweep finds an element whose write was not reported', async (t) => {
+  const leader = new Leader();
+  leader.enter(1);
+  leader.elements = 1;
+  leader.sweep();
+  await settled();
+  t.deepEqual(leader.served, [1]);
+});
+
+test('a waiter is listed for all its keys, and forgotten with its set when its node falls silent', (t) => {
+  const leader = new Leader();
+  leader.enter(1);
+  t.is(leader.lines.awaited().length, ADDRESSES.length);
+  leader.nowUs = FORGET_MS * 1000 + 1;
+  leader.sweep();
+  t.deepEqual(leader.lines.awaited(), []);
+  t.is(leader.written, undefined);
+});
+
+test('keys are encoded regardless of their order, and again only when a leader changes', (t) => {
+  let leader = NODE;
+  const splitter = new KeySplitter((key) => (key === address ? leader : NODE));
+  const sets = splitter.split(ADDRESSES);
+  t.is(splitter.split(ADDRESSES), sets);
+  t.deepEqual(splitter.split(ADDRESSES.toReversed()), sets);
+  leader = 'b' as NodeId;
+  t.is(splitter.split(ADDRESSES).get(leader), encodeKeys([address]));
+});

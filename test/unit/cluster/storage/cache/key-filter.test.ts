@@ -1,0 +1,46 @@
+import test from 'ava';
+import fc from 'fast-check';
+import { KeyFilter } from '../../../../../cluster/storage/cache/key-filter.js';
+import { KeyHash } from '../../../../../cluster/storage/cache/key-hash.js';
+
+const MB = 1024 ** 2;
+const hash = new KeyHash('secret');
+
+test('a key that was added may always be there', (t) => {
+  fc.assert(
+    fc.property(fc.array(fc.integer()), fc.constantFrom(0, MB), (hashes, bytesMax) => {
+      const filter = new KeyFilter(() => bytesMax);
+      for (const one of hashes) filter.add(one);
+      t.true(hashes.every((one) => filter.mayHave(one)));
+    }),
+  );
+});
+
+test('of keys that were not added few seem to be there, however many were', (t) => {
+  const filter = new KeyFilter(() => 16 * MB);
+  let seeming = 0;
+  for (let i = 0; i < 400_000; i++) filter.add(hash.of(`key ${i}`));
+  for (let i = 0; i < 100_000; i++) if (filter.mayHave(hash.of(`other ${i}`))) seeming++;
+  t.true(seeming < 2000, `${seeming}`);
+});
+
+test('keys that come again take no more room', (t) => {
+  const filter = new KeyFilter(() => MB);
+  for (let i = 0; i < 3_000_000; i++) filter.add(hash.of(`key ${i % 50_000}`));
+  t.false(filter.mayHave(hash.of('another')));
+});
+
+test('where there is no room for more keys any may be there', (t) => {
+  const filter = new KeyFilter(() => MB);
+  for (let i = 0; i < 500_000; i++) filter.add(hash.of(`key ${i}`));
+  t.true(filter.mayHave(hash.of('another')));
+});
+
+test('a filter uses more than half of its budget before it is full', (t) => {
+  for (const bytesMax of [2 ** 16, 2 ** 17, 3 * 2 ** 16]) {
+    const filter = new KeyFilter(() => bytesMax);
+    let keys = 0;
+    while (!filter.isFull) filter.add(Math.imul(++keys, 0x9e3779b1));
+    t.true(2 * keys > bytesMax / 2 && 2 * keys < 1.05 * bytesMax, `${keys} keys in ${bytesMax} bytes`);
+  }
+});

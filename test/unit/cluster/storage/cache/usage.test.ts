@@ -1,0 +1,34 @@
+import test from 'ava';
+import { Usage } from '../../../../../cluster/storage/cache/usage.js';
+
+const US_A_SECOND = 1_000_000;
+
+test('by time, the longer ago a key was used the sooner it may go, also after days', (t) => {
+  const usage = new Usage();
+  usage.nowUs = 0;
+  let old = usage.first;
+  for (let hour = 1; hour <= 72; hour++) {
+    usage.nowUs = hour * 3_600 * US_A_SECOND;
+    old = usage.aged(old);
+    const young = usage.used(old);
+    t.true(usage.idleness(old) >= 3_600 && usage.idleness(young) === 0, `after ${hour} hours`);
+  }
+});
+
+test('by frequency, what is used often counts for more, and for less with each minute without use', (t) => {
+  const usage = new Usage();
+  usage.isByFrequency = true;
+  usage.nowUs = 0;
+  let often = usage.first;
+  for (let i = 0; i < 10_000; i++) often = usage.used(often);
+  const once = usage.used(usage.first);
+  t.true(usage.idleness(often) < usage.idleness(once));
+  const before = usage.idleness(often);
+  usage.nowUs = 10 * 60 * US_A_SECOND;
+  t.is(usage.idleness(often), before + 10);
+  for (let minute = 10; minute < 2_000; minute++) {
+    usage.nowUs = minute * 60 * US_A_SECOND;
+    often = usage.aged(often);
+  }
+  t.is(usage.idleness(often), 255);
+});

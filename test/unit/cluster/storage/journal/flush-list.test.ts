@@ -1,0 +1,70 @@
+import test from 'ava';
+import type { Partition } from '../../../../../cluster/ring/slots.js';
+import type { Entry } from '../../../../../cluster/storage/cache/entry.js';
+import { EntryTable } from '../../../../../cluster/storage/cache/entry-table.js';
+import { FlushList } from '../../../../../cluster/storage/journal/flush-list.js';
+import { addressAt } from '../../../address-at.js';
+
+const TABLE = new EntryTable();
+
+function entryOf(key: string): Entry {
+  return TABLE.add(addressAt(0 as Partition, 0, key), 0);
+}
+
+function takeAll(list: FlushList): string[] {
+  const keys: string[] = [];
+  for (let entry = list.take(); entry !== undefined; entry = list.take()) keys.push(entry.key);
+  return keys;
+}
+
+test('an entry is due after the flush period, once however often it was written meanwhile', (t) => {
+  const list = new FlushList(TABLE, 1000, () => undefined);
+  t.is(list.tickMs, 100);
+  const [early, late] = [entryOf('early'), entryOf('late')];
+  list.add(early);
+  for (let tick = 0; tick < 9; tick++) {
+    list.grow();
+    t.deepEqual(takeAll(list), []);
+    list.add(early);
+    if (tick === 4) list.add(late);
+  }
+  list.grow();
+  t.deepEqual(takeAll(list), ['early']);
+  list.add(early);
+  for (let tick = 0; tick < 4; tick++) list.grow();
+  t.deepEqual(takeAll(list), []);
+  list.grow();
+  t.deepEqual(takeAll(list), ['late']);
+  for (let tick = 0; tick < 5; tick++) list.grow();
+  t.deepEqual(takeAll(list), ['early']);
+});
+
+test('a short period has one part, and what was not taken in time is not passed over', (t) => {
+  const list = new FlushList(TABLE, 100, () => undefined);
+  t.is(list.tickMs, 100);
+  for (const key of ['a', 'b', 'c']) {
+    list.add(entryOf(key));
+    list.grow();
+  }
+  t.is(list.take()?.key, 'a');
+  list.grow();
+  t.deepEqual(takeAll(list), ['b', 'c']);
+});
+
+test('an entry that a batch took meanwhile is not flushed; all others are shown, and go when it hurries', (t) => {
+  const list = new FlushList(TABLE, 1000, () => undefined);
+  const entries = ['a', 'b', 'c', 'd'].map(entryOf);
+  for (const entry of entries) {
+    list.add(entry);
+    list.grow();
+  }
+  const [, taken] = entries;
+  if (taken !== undefined) taken.flushLater = false;
+  const shown: string[] = [];
+  list.forEach(({ key }) => {
+    shown.push(key);
+  });
+  t.deepEqual(shown, ['a', 'c', 'd']);
+  list.hurry();
+  t.deepEqual(takeAll(list), ['a', 'c', 'd']);
+});

@@ -1,0 +1,293 @@
+import test from 'ava';
+import fc from 'fast-check';
+import type { StoreWrite } from '../../../../../cluster/ports/store.js';
+import { NO_ADDRESS } from '../../../../../cluster/ring/address.js';
+import { type Partition, slotOf } from '../../../../../cluster/ring/slots.js';
+import { EntryTable } from '../../../../../cluster/storage/cache/entry-table.js';
+import { dataKey, journalRowKey, STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
+import { Journal } from '../../../../../cluster/storage/journal/journal.js';
+import { readJournalRow } from '../../../../../cluster/storage/journal/journal-row.js';
+import { RELEASED_AT_ONCE, SORTED_AT_ONCE } from '../../../../../cluster/storage/journal/limits.js';
+import { RecoveredRows } from '../../../../../cluster/storage/journal/recovered-rows.js';
+import { BUFFER, FSYNC, LOG } from '../../../../../cluster/storage/replica/replica.js';
+import { versionFingerprint } from '../../../../../cluster/versioning/encoded.js';
+import { addressAt } from '../../../address-at.js';
+import { ManualWorld } from '../disk/manual-world.js';
+import { OpenedReplica, partitionOfKey, shownValue } from '../replica/opened-replica.js';
+import { journalRowOf, rowsOfKind } from './journal-rows.js';
+
+const binary = fc.uint8Array({ maxLength: 200 }).map((bytes) => Buffer.from(bytes));
+const records = fc.array(
+  fc.record({ partition: fc.nat({ max: 65_535 }), db: fc.nat({ max: 15 }), key: binary, record: binary }),
+  { maxLength: 8 },
+);
+
+test('a journal row gives back its records in their order', (t) => {
+  fc.assert(
+    fc.property(records, (contents) => {
+      const read: unknown[] = [];
+      const fault = readJournalRow(journalRowOf(contents), ({ partition, db, key }, record) =>
+        read.push({ partition, db, key: Buffer.from(key, 'latin1'), record: Buffer.from(record) }),
+      );
+      t.is(fault, undefined);
+      t.deepEqual(read, contents);
+    }),
+  );
+});
+
+test('a row that is cut anywhere gives whole records, and says so unless the cut is between two', (t) => {
+  const contents = ['a', 'bb', 'ccc'].map((key) => ({
+    partition: 3,
+    db: 1,
+    key: Buffer.from(key),
+    record: Buffer.from(`record of ${key}`),
+  }));
+  const row = journalRowOf(contents);
+  const ends = [0, 1, 2, 3].map((count) => journalRowOf(contents.slice(0, count)).length);
+  for (let length = 0; length <= row.length; length++) {
+    const keys: string[] = [];
+    const fault = readJournalRow(row.subarray(0, length), ({ key }) => keys.push(key));
+    t.is(keys.length, ends.filter((end) => end <= length).length - 1);
+    t.is(fault === undefined, ends.includes(length));
+  }
+});
+
+test('the keys of rows sort by their numbers', (t) => {
+  const numbers = [1, 2, 255, 256, 65_535, 65_536, 2 ** 32, 2 ** 40];
+  const keys = numbers.map(journalRowKey);
+  t.deepEqual(keys, [...keys].sort(Buffer.compare));
+});
+
+test('a key that is written again and again gets its own row once', async (t) => {
+  const opened = await OpenedReplica.openWarm(new ManualWorld());
+  const before = opened.replica.stats().batchedRows;
+  for (let i = 0; i < 50; i++) {
+    await opened.put('k', `${i}`, LOG);
+    await opened.world.timers.advance(5);
+  }
+  t.is(rowsOfKind(opened.store.disk, STORAGE_KIND.data), 0, 'the journal has it so far');
+  t.is(opened.replica.stats().batchedRows - before, 50);
+  await opened.world.timers.advance(90_000);
+  t.is(rowsOfKind(opened.store.disk, STORAGE_KIND.data), 1, 'settled by itself, without further writes');
+  t.is(rowsOfKind(opened.store.disk, STORAGE_KIND.journal), 0);
+  t.is(opened.replica.stats().journalBytes, 0);
+});
+
+test('a long record goes to its own row at once, unless the journal holds an older one of its key', async (t) => {
+  const opened = await OpenedReplica.openWarm(new ManualWorld());
+  await opened.put('long', 'x'.repeat(5_000), LOG);
+  await opened.put('short first', 'x', LOG);
+  await opened.world.timers.advance(5);
+  await opened.put('short first', 'x'.repeat(5_000), LOG);
+  await opened.world.timers.advance(5);
+  t.is(rowsOfKind(opened.store.disk, STORAGE_KIND.data), 1);
+  const next = await OpenedReplica.open(opened.world, { disk: opened.store.crash('process') });
+  for (const key of ['long', 'short first']) t.is(shownValue(await next.get(key))?.length, 5_000, key);
+});
+
+test('the journal is settled in the course of the time that it has, at once where somebody waits for it', async (t) => {
+  for (const waits of [false, true]) {
+    const opened = await OpenedReplica.openWarm(new ManualWorld());
+    const { timers } = opened.world;
+    const ownRows = (): number => rowsOfKind(opened.store.disk, STORAGE_KIND.data);
+    const KEYS = 400;
+    await Promise.all(Array.from({ length: KEYS }, (_, i) => opened.put(`key ${i}`, 'v', LOG)));
+    // Open for the age of a generation, and resting for as long.
+    await timers.advance(59_000);
+    t.is(ownRows(), 0);
+    await timers.advance(2_000);
+    t.true(ownRows() > 0 && ownRows() <= KEYS / 2, `${ownRows()} of ${KEYS} rows after a second`);
+    if (waits) {
+      await timers.until(opened.replica.flush());
+    } else {
+      await timers.advance(13_000);
+      t.true(ownRows() >= KEYS / 4 && ownRows() < KEYS, `${ownRows()} of ${KEYS} rows after half of the time`);
+      await timers.advance(20_000);
+    }
+    t.is(ownRows(), KEYS);
+    t.is(rowsOfKind(opened.store.disk, STORAGE_KIND.journal), 0);
+  }
+});
+
+test('an orderly stop leaves no journal', async (t) => {
+  const opened = await OpenedReplica.openWarm(new ManualWorld());
+  for (const durability of [BUFFER, LOG, FSYNC] as const) await opened.put(`k${durability}`, 'v', durability);
+  const disk = await opened.stop();
+  t.is(rowsOfKind(disk, STORAGE_KIND.journal), 0);
+  t.is(rowsOfKind(disk, STORAGE_KIND.data), 3);
+});
+
+test('when the journal has its share of memory, other keys go to their own rows', async (t) => {
+  const world = new ManualWorld();
+  const opened = await OpenedReplica.openWarm(world, { memoryBytesMax: 100_000 });
+  for (let i = 0; i < 400; i++) {
+    const { acknowledgement } = await opened.put(`k${i}`, 'v', LOG);
+    while (acknowledgement.answer === 'waiting') await world.timers.advance(1);
+  }
+  t.true(rowsOfKind(opened.store.disk, STORAGE_KIND.data) > 50);
+  t.true(opened.replica.stats().bytes < 110_000);
+  const next = await OpenedReplica.open(world, { disk: opened.store.crash('process') });
+  for (let i = 0; i < 400; i++) t.is(shownValue(await next.get(`k${i}`)), 'v', `k${i}`);
+});
+
+test('a key that left while the journal held it stays away, also after a crash', async (t) => {
+  const world = new ManualWorld();
+  const opened = await OpenedReplica.openWarm(world);
+  await opened.put('settled', 'v', LOG);
+  await opened.put('kept', 'v', LOG);
+  await world.timers.until(opened.replica.flush());
+  await opened.put('settled', 'w', LOG);
+  await opened.put('journaled', 'v', LOG);
+  await world.timers.advance(5);
+  for (const key of ['settled', 'journaled']) {
+    const fingerprint = versionFingerprint(opened.peek(key) ?? Buffer.alloc(8));
+    t.true(opened.replica.drop(addressAt(partitionOfKey(key), 0, key), fingerprint, { stored: () => undefined }));
+  }
+  await world.timers.advance(5);
+  const copy = new Map(opened.store.disk.rows);
+  const next = await OpenedReplica.open(world, { disk: { rows: copy, unsynced: [], synced: copy } });
+  t.deepEqual([await next.get('settled'), await next.get('journaled')], [null, null]);
+  t.is(shownValue(await next.get('kept')), 'v');
+  await world.timers.until(opened.replica.flush());
+  t.is(rowsOfKind(opened.store.disk, STORAGE_KIND.data), 1);
+  t.is(opened.peek('settled'), null);
+});
+
+test('a flush gathers a row of the journal over several turns, and a write that somebody waits for takes along what it has', async (t) => {
+  const opened = await OpenedReplica.openWarm(new ManualWorld());
+  const { replica, world } = opened;
+  const keys = Array.from({ length: 1_000 }, (_, i) => `key ${i}`);
+  for (const key of keys) await opened.put(key, 'buffered', BUFFER);
+  const { batches, batchedRows } = replica.stats();
+  await world.timers.advance(105);
+  t.is(replica.stats().batches, batches, 'still being gathered');
+  const { acknowledgement } = await opened.put('awaited', 'logged', LOG);
+  await world.timers.advance(2);
+  t.is(acknowledgement.answer, 'stored');
+  t.is(replica.stats().batches, batches + 1);
+  const rows = replica.stats().batchedRows - batchedRows;
+  t.true(rows > 1 && rows < keys.length, `${rows} rows`);
+  await world.timers.advance(50);
+  t.is(replica.stats().dirtyEntries, 0);
+  const next = await OpenedReplica.open(world, { disk: opened.store.crash('process') });
+  for (const key of keys) t.is(shownValue(await next.get(key)), 'buffered', key);
+  t.is(shownValue(await next.get('awaited')), 'logged');
+});
+
+test('what a flush has gathered is written when the node stops, and a later record of a key wins', async (t) => {
+  const opened = await OpenedReplica.openWarm(new ManualWorld());
+  const keys = Array.from({ length: 1_000 }, (_, i) => `key ${i}`);
+  for (const key of keys) await opened.put(key, 'early', BUFFER);
+  await opened.world.timers.advance(105);
+  for (const key of keys) if (key.endsWith('7')) await opened.put(key, 'late', BUFFER);
+  const next = await OpenedReplica.open(opened.world, { disk: await opened.stop() });
+  for (const key of keys) t.is(shownValue(await next.get(key)), key.endsWith('7') ? 'late' : 'early', key);
+});
+
+test('a key that is written for somebody who waits, whenever in the course of a flush, is shown once', async (t) => {
+  const slot = slotOf(Buffer.from('k0'));
+  for (let ms = 50; ms <= 110; ms++) {
+    const opened = await OpenedReplica.openWarm(new ManualWorld(), { latencyMs: () => 20 });
+    for (let i = 0; i < 500; i++) opened.putKnown(`k${i}`, 'buffered', BUFFER);
+    await opened.world.timers.advance(ms);
+    opened.putKnown('k0', 'awaited', LOG);
+    await opened.world.timers.advance(2);
+    const count = opened.replica.scans.countKeysInSlot(0, slot);
+    t.is(await opened.world.timers.until(count), 1, `after ${ms} ms`);
+  }
+});
+
+test('a row that a flush gathers does not grow without bound where records are long', async (t) => {
+  const opened = await OpenedReplica.openWarm(new ManualWorld(), { memoryBytesMax: 200_000_000 });
+  const { world, store } = opened;
+  const keys = Array.from({ length: 300 }, (_, i) => `k${i}`);
+  // What the journal has of a key already it goes on to have, however long.
+  for (const value of ['short', 'x'.repeat(100_000)]) {
+    for (const key of keys) await opened.put(key, value, BUFFER);
+    await world.timers.advance(200);
+  }
+  const rows = [...store.disk.rows.values()].map((row) => row.length);
+  t.true(Math.max(...rows) > 1_000_000);
+  t.true(Math.max(...rows) < 5_000_000, `${Math.max(...rows)} bytes`);
+});
+
+test('of a partition that has nearly all keys, only some are sorted and let go of in one turn', (t) => {
+  const table = new EntryTable();
+  let released = 0;
+  const owner = { settled: () => released++, bringIn: () => undefined };
+  const recovered = new RecoveredRows(1, [], new ManualWorld().log);
+  const journal = new Journal(table, 1, () => Number.POSITIVE_INFINITY, 0, owner, recovered);
+  const KEYS = 2.5 * SORTED_AT_ONCE;
+  // The first ones come last in their order.
+  const addresses = Array.from({ length: KEYS }, (_, at) => addressAt(0, 0, String(2 * KEYS - at)));
+  const ids = addresses.map((address) => {
+    const entry = table.add(address, 0);
+    entry.replaceRecord(8);
+    entry.durable = LOG;
+    return entry.id;
+  });
+  journal.append(ids, 0, [], 0);
+  journal.endRow([], 0);
+  journal.hurry(0);
+  const writes: StoreWrite[] = [];
+  while (journal.isSettling()) {
+    const step = journal.addSettleStep(writes, KEYS / 10) ?? journal.addTrimStep(writes);
+    if (step === undefined) return t.fail('nothing can be settled');
+    step.done(false);
+  }
+  t.is(writes.length, KEYS + 1, 'a row for each, and the deletion of that of the journal');
+  t.deepEqual(writes[0]?.key, dataKey(addresses[SORTED_AT_ONCE - 1] ?? NO_ADDRESS));
+  const turns: number[] = [];
+  while (journal.hasEnded) {
+    released = 0;
+    journal.release();
+    turns.push(released);
+  }
+  t.is(Math.max(...turns), RELEASED_AT_ONCE);
+  t.is(
+    turns.reduce((sum, count) => sum + count, 0),
+    KEYS,
+  );
+});
+
+test('a key that is claimed while a row is made, and its generation closed, is shown once', (t) => {
+  const table = new EntryTable();
+  const owner = { settled: () => undefined, bringIn: () => undefined };
+  const recovered = new RecoveredRows(1, [], new ManualWorld().log);
+  const journal = new Journal(table, 1, () => Number.POSITIVE_INFINITY, 0, owner, recovered);
+  const [before, other, claimed] = ['a', 'b', 'c'].map((key) => {
+    const entry = table.add(addressAt(0, 0, key), 0);
+    entry.replaceRecord(8);
+    entry.durable = LOG;
+    return entry;
+  });
+  if (before === undefined || other === undefined || claimed === undefined) return t.fail();
+  journal.append([before.id], 0, [], 0);
+  journal.endRow([], 0);
+  journal.append([other.id], 0, [], 0);
+  journal.hurry(0);
+  journal.claim(claimed);
+  for (let row = 0; row < 2; row++) {
+    journal.append([claimed.id], 0, [], 0);
+    journal.endRow([], 0);
+  }
+  const shown: string[] = [];
+  journal.forEachUnsettled(0 as Partition, ({ key }) => shown.push(key));
+  t.deepEqual(shown.sort(), ['a', 'b', 'c']);
+});
+
+test('a write is acknowledged while the store is busy with a checkpoint', async (t) => {
+  const opened = await OpenedReplica.openWarm(new ManualWorld());
+  await opened.put('old', 'x', LOG);
+  const write = opened.store.write.bind(opened.store);
+  let checkpoints = 0;
+  opened.store.write = (writes, sync, done) => {
+    if (writes.some(({ key }) => key[0] === STORAGE_KIND.data)) checkpoints++;
+    else write(writes, sync, done);
+  };
+  await opened.world.timers.advance(90_000);
+  t.is(checkpoints, 1);
+  const { acknowledgement } = await opened.put('new', 'y', LOG);
+  await opened.world.timers.advance(5);
+  t.is(acknowledgement.answer, 'stored');
+});

@@ -1,0 +1,43 @@
+import test from 'ava';
+import { BUFFER } from '../../../../../cluster/storage/replica/replica.js';
+import { encodeReplacing } from '../../../../../cluster/versioning/encoded.js';
+import { addressAt } from '../../../address-at.js';
+import { ManualWorld } from '../disk/manual-world.js';
+import { foreignObject, OpenedReplica, objectOf, partitionOfKey } from './opened-replica.js';
+
+const ELSEWHERE = 'ff00000000000001';
+
+/** A put whose record the replica makes. */
+function replace({ replica }: OpenedReplica, key: string, counter: number, value: string, expiryMs = 0): Buffer {
+  const current = replica.peek(addressAt(partitionOfKey(key), 0, key));
+  if (current === undefined) throw new Error(`${key} is not known`);
+  const actor = replica.mintingActor(current);
+  const written = { tombstone: false, expiryMs, value: Buffer.from(value) };
+  return replica.replace(addressAt(partitionOfKey(key), 0, key), current, actor, counter, written);
+}
+
+test('a record is made well in the place of the one before, however long that was and whoever wrote it', async (t) => {
+  const opened = await OpenedReplica.openWarm(new ManualWorld());
+  const { actorBytes } = opened.identity;
+  // An entry more in the clock takes as much as a shorter value leaves.
+  for (let bytes = 0; bytes <= 40; bytes++) {
+    const key = `k${bytes}`;
+    const before = foreignObject(ELSEWHERE, 1, 'f'.repeat(bytes));
+    opened.merge(key, before, BUFFER);
+    const written = { tombstone: false, expiryMs: 0, value: Buffer.from('v'.repeat(20)) };
+    const expected = encodeReplacing(before, actorBytes, 2, written);
+    t.deepEqual(objectOf(replace(opened, key, 2, 'v'.repeat(20))), expected);
+    t.deepEqual(objectOf(opened.peek(key) ?? Buffer.alloc(0)), expected);
+  }
+});
+
+test('a key that had expired counts as such when the replica makes its next record', async (t) => {
+  const world = new ManualWorld();
+  const opened = await OpenedReplica.openWarm(world);
+  replace(opened, 'k', 1, 'v', world.clock.nowMs() + 1_000);
+  replace(opened, 'k', 2, 'w', world.clock.nowMs() + 1_000);
+  t.is(opened.replica.expiry.expired, 0);
+  await world.timers.advance(1_000);
+  replace(opened, 'k', 3, 'v');
+  t.is(opened.replica.expiry.expired, 1);
+});

@@ -1,0 +1,238 @@
+import test from 'ava';
+import fc from 'fast-check';
+import { BUFFER, type Durability, FSYNC, LOG } from '../../../../../cluster/storage/replica/replica.js';
+import { whenKnown } from '../../../../../cluster/storage/replica/when-known.js';
+import { decodeObject } from '../../../../../cluster/versioning/codec.js';
+import { type Dot, hasSeen } from '../../../../../cluster/versioning/object.js';
+import { byMode } from '../../../../run-mode.js';
+import { viewOf } from '../../../../simulation/disk-view.js';
+import { addressAt } from '../../../address-at.js';
+import { ManualWorld } from '../disk/manual-world.js';
+import { Acknowledgement, foreignObject, OpenedReplica, partitionOfKey, shownValue } from './opened-replica.js';
+
+const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
+/** More than one batch of the store takes. */
+const MANY = 1_100;
+
+type Step =
+  | { kind: 'together'; keys: string[]; isLong: boolean; merges: boolean; durability: Durability }
+  | { kind: 'put'; key: string; isLong: boolean; durability: Durability }
+  | { kind: 'fill' }
+  | { kind: 'fail'; fails: boolean }
+  | { kind: 'advance'; ms: number };
+
+const durability = fc.constantFrom<Durability[]>(BUFFER, LOG, FSYNC);
+const isLong = fc.boolean();
+const steps: fc.Arbitrary<Step> = fc.oneof(
+  {
+    weight: 8,
+    arbitrary: fc.record({
+      kind: fc.constant('together' as const),
+      keys: fc.uniqueArray(fc.constantFrom(...KEYS), { minLength: 2, maxLength: 4 }),
+      isLong,
+      merges: fc.boolean(),
+      durability,
+    }),
+  },
+  {
+    weight: 5,
+    arbitrary: fc.record({ kind: fc.constant('put' as const), key: fc.constantFrom(...KEYS), isLong, durability }),
+  },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant('fill' as const) }) },
+  { weight: 4, arbitrary: fc.record({ kind: fc.constant('fail' as const), fails: fc.boolean() }) },
+  {
+    weight: 6,
+    arbitrary: fc.record({ kind: fc.constant('advance' as const), ms: fc.constantFrom(1, 2, 30, 200, 40_000) }),
+  },
+);
+
+interface WrittenRow {
+  readonly key: string;
+  readonly dot: Dot;
+}
+
+/** Throws if the disk has some of the rows that were written together, and not the others. */
+function checkDisk(opened: OpenedReplica, groups: readonly (readonly WrittenRow[])[]): void {
+  const view = viewOf(opened.store.disk);
+  const clocks = new Map([...view].map(([key, record]) => [key, decodeObject(record).clock]));
+  for (const group of groups) {
+    const held = group.filter(({ key, dot }) => hasSeen(clocks.get(key) ?? new Map(), dot));
+    if (held.length === 0 || held.length === group.length) continue;
+    throw new Error(`the disk has ${held.map(({ key }) => key)} of ${group.map(({ key }) => key)}`);
+  }
+}
+
+test('whenever a node is killed, its disk has all rows that were written together or none', async (t) => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(steps, { minLength: 1, maxLength: 40 }), async (list) => {
+      const opened = await OpenedReplica.openWarm(new ManualWorld(), { memoryBytesMax: 10_000_000 });
+      const groups: WrittenRow[][] = [];
+      for (const step of list) {
+        if (step.kind === 'together') {
+          const value = 'x'.repeat(step.isLong ? 3_000 : 10);
+          const { dots } = opened.putTogether(step.keys, value, step.durability, step.merges);
+          groups.push(dots.map(({ key, actor, counter }) => ({ key, dot: { actor, counter } })));
+        } else if (step.kind === 'put') {
+          opened.putKnown(step.key, 'y'.repeat(step.isLong ? 3_000 : 10), step.durability);
+        } else if (step.kind === 'fill') {
+          for (let i = 0; i < MANY; i++) opened.putKnown(`other ${i}`, 'v', LOG);
+        } else if (step.kind === 'fail') {
+          opened.store.failWrites = step.fails ? 'no space' : undefined;
+        } else {
+          // A batch takes a millisecond, so each state of the disk is seen.
+          for (let ms = 0; ms < Math.min(step.ms, 200); ms++) {
+            await opened.world.timers.advance(1);
+            checkDisk(opened, groups);
+          }
+          if (step.ms > 200) await opened.world.timers.advance(step.ms);
+          checkDisk(opened, groups);
+        }
+      }
+      opened.store.failWrites = undefined;
+      await opened.world.timers.advance(10_000);
+      checkDisk(opened, groups);
+      for (const { key, dot } of groups.flat()) {
+        const record = viewOf(opened.store.disk).get(key);
+        if (record === undefined || !hasSeen(decodeObject(record).clock, dot)) throw new Error(`${key} was lost`);
+      }
+    }),
+    { numRuns: byMode(37, 150) },
+  );
+  t.pass();
+});
+
+test('if the store fails at first, a later write of one row does not leave the others behind', async (t) => {
+  const opened = await OpenedReplica.openWarm(new ManualWorld());
+  opened.store.failWrites = 'no space';
+  const { dots } = opened.putTogether(['a', 'b'], 'v', LOG);
+  await opened.world.timers.advance(2);
+  opened.store.failWrites = undefined;
+  opened.putKnown('a', 'w', LOG);
+  await opened.world.timers.advance(2);
+  const group = dots.map(({ key, actor, counter }) => ({ key, dot: { actor, counter } }));
+  checkDisk(opened, [group]);
+  t.true(viewOf(opened.store.disk).has('a'));
+});
+
+test('rows that need not be whole do not wait for each other', async (t) => {
+  for (const isWhole of [true, false]) {
+    const opened = await OpenedReplica.openWarm(new ManualWorld());
+    opened.putTogether(['a', 'b'], 'v', BUFFER, true, isWhole);
+    t.deepEqual([shownValue(opened.peek('a')), shownValue(opened.peek('b'))], ['v', 'v']);
+    opened.putKnown('a', 'w', LOG);
+    await opened.world.timers.advance(2);
+    const view = viewOf(opened.store.disk);
+    t.deepEqual([view.has('a'), view.has('b')], [true, isWhole]);
+  }
+});
+
+test('rows that wait in several batches are written together nevertheless', async (t) => {
+  const opened = await OpenedReplica.openWarm(new ManualWorld(), { memoryBytesMax: 10_000_000 });
+  const fill = (name: string) => {
+    for (let i = 0; i < MANY; i++) opened.putKnown(`${name} ${i}`, 'v', LOG);
+  };
+  opened.putKnown('a', 'v', LOG);
+  fill('first');
+  opened.putKnown('b', 'v', LOG);
+  fill('second');
+  const groups = [opened.putTogether(['a', 'b'], 'w', LOG).dots];
+  await opened.world.timers.advance(0);
+  groups.push(opened.putTogether(['b', 'c'], 'x', LOG).dots);
+  for (let ms = 0; ms < 10; ms++) {
+    await opened.world.timers.advance(1);
+    checkDisk(
+      opened,
+      groups.map((dots) => dots.map(({ key, actor, counter }) => ({ key, dot: { actor, counter } }))),
+    );
+  }
+  t.is(shownValue(viewOf(opened.store.disk).get('c')), 'x');
+});
+
+test('a row that the journal lets go of while it waits is nevertheless written with the others', async (t) => {
+  let latencyMs = 1;
+  const opened = await OpenedReplica.openWarm(new ManualWorld(), { latencyMs: () => latencyMs });
+  const { timers } = opened.world;
+  opened.putKnown('a', 'old', LOG);
+  await timers.advance(60_000);
+  while (opened.replica.stats().journalBytes > 0) await timers.advance(1);
+  const { dots } = opened.putTogether(['a', 'b'], 'x'.repeat(3_000), BUFFER);
+  latencyMs = 1_000;
+  await timers.advance(500);
+  // The system has what goes to the journal, and not what goes to rows of their own.
+  opened.store.crash('process', 'journal');
+  checkDisk(opened, [dots.map(({ key, actor, counter }) => ({ key, dot: { actor, counter } }))]);
+  t.is(shownValue(viewOf(opened.store.disk).get('b'))?.length, 3_000);
+});
+
+test('rows that are written together wait for the store as one write does', async (t) => {
+  for (const [level, answer] of [
+    [BUFFER, 'stored'],
+    [LOG, 'waiting'],
+    [FSYNC, 'waiting'],
+  ] as const) {
+    const opened = await OpenedReplica.openWarm(new ManualWorld());
+    const { acknowledgement } = opened.putTogether(['a', 'b'], 'v', level);
+    t.is(acknowledgement.answer, answer);
+    t.deepEqual([shownValue(opened.peek('a')), shownValue(opened.peek('b'))], ['v', 'v']);
+    t.is(opened.store.disk.rows.has('a'), false);
+    await opened.world.timers.advance(200);
+    t.is(acknowledgement.answer, 'stored');
+    t.is(acknowledgement.calls, answer === 'stored' ? 0 : 1);
+    const left = opened.store.crash(level === FSYNC ? 'power' : 'process');
+    const next = await OpenedReplica.open(new ManualWorld(), { disk: left });
+    t.deepEqual([shownValue(await next.get('a')), shownValue(await next.get('b'))], ['v', 'v']);
+  }
+});
+
+test('objects that the replica has are written again only if they are not as safe as asked', async (t) => {
+  const opened = await OpenedReplica.openWarm(new ManualWorld());
+  const { objects } = opened.putTogether(['a', 'b'], 'v', LOG, true);
+  await opened.world.timers.advance(5);
+  const addresses = ['a', 'b'].map((key) => addressAt(partitionOfKey(key), 0, key));
+  const again = (level: Durability) => {
+    const waiter = new Acknowledgement();
+    return { waiter, answer: opened.replica.writeTogether({ addresses, objects, isWhole: true }, true, level, waiter) };
+  };
+  t.is(again(LOG).answer, 0);
+  const synced = again(FSYNC);
+  t.is(synced.waiter.answer, 'waiting');
+  await opened.world.timers.advance(5);
+  t.is(synced.waiter.answer, 'stored');
+});
+
+test('keys that are not in memory are loaded first, and all rows appear in the same turn', async (t) => {
+  const before = await OpenedReplica.openWarm(new ManualWorld());
+  for (const key of KEYS) await before.put(key, 'old');
+  const disk = await before.stop();
+  const opened = await OpenedReplica.open(new ManualWorld(), { disk, starts: false });
+  const addresses = KEYS.map((key) => addressAt(partitionOfKey(key), 0, key));
+  const objects = KEYS.map(() => foreignObject('ff00000000000001', 2 ** 40, 'new'));
+  const waiter = new Acknowledgement();
+  let answer: unknown;
+  const shown = () => KEYS.map((key) => shownValue(opened.peek(key)));
+  const write = () => opened.replica.writeTogether({ addresses, objects, isWhole: true }, true, BUFFER, waiter);
+  t.is(write(), undefined);
+  whenKnown(opened.replica, addresses, (failure) => {
+    t.is(failure, undefined);
+    t.is(write(), 0);
+    answer = shown();
+  });
+  t.is(answer, undefined);
+  await opened.world.timers.advance(5);
+  t.deepEqual(
+    answer,
+    KEYS.map(() => 'new'),
+  );
+});
+
+test('rows that can not be loaded are not written', async (t) => {
+  const before = await OpenedReplica.openWarm(new ManualWorld());
+  await before.put('a', 'old');
+  const opened = await OpenedReplica.open(new ManualWorld(), { disk: await before.stop(), starts: false });
+  opened.store.failReads = 'broken';
+  const heard: string[] = [];
+  const addresses = ['a', 'b'].map((key) => addressAt(partitionOfKey(key), 0, key));
+  whenKnown(opened.replica, addresses, (failure) => heard.push(failure?.code ?? 'known'));
+  await opened.world.timers.advance(5);
+  t.deepEqual(heard, ['StoreFailed']);
+});

@@ -1,0 +1,38 @@
+import test from 'ava';
+import {
+  changedRules,
+  NO_PREFIXES,
+  NO_RULES,
+  nOfKey,
+  prefixesOf,
+  withChanges,
+} from '../../../../cluster/strict/rules.js';
+import { ROW } from '../../../simulation/small-cluster.js';
+
+const LOCKS = new Map([['lock:', 3]]);
+
+test('the longest prefix says whether a key is strict', (t) => {
+  const prefixes = prefixesOf([
+    ROW,
+    { ...ROW, prefix: 'lock:', strict: true },
+    { ...ROW, prefix: 'lock:loose:' },
+    { ...ROW, prefix: 'lock:loose:five:', n: 5, strict: true },
+  ]);
+  t.deepEqual(
+    ['a', 'lock:a', 'lock:loose:a', 'lock:loose:five:a'].map((key) => nOfKey(prefixes, key)),
+    [0, 3, 0, 5],
+  );
+});
+
+test('a node changes only the prefixes that its own configuration has changed', (t) => {
+  const money = new Map([['money:', 3]]);
+  t.deepEqual([...withChanges(LOCKS, NO_PREFIXES, money).keys()], ['money:', 'lock:']);
+  t.deepEqual(withChanges(new Map([...LOCKS, ...money]), money, NO_PREFIXES), LOCKS);
+  t.deepEqual(withChanges(NO_PREFIXES, LOCKS, LOCKS), NO_PREFIXES);
+});
+
+test('voters are found anew only if no key with their N has stayed strict', (t) => {
+  const first = changedRules(NO_RULES, true, LOCKS, 10);
+  t.is(changedRules(first, true, new Map([['money:', 3]]), 20).founded.get(3), 10);
+  t.is(changedRules(changedRules(first, true, NO_PREFIXES, 20), true, LOCKS, 30).founded.get(3), 30);
+});

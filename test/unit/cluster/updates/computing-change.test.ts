@@ -1,0 +1,117 @@
+/** Changes that compute, where nodes go away meanwhile: none of them is done twice. */
+
+import test from 'ava';
+import { RETRY_MS } from '../../../../cluster/executor/limits.js';
+import { decodeRequest, encodeReply } from '../../../../cluster/routing/forwarded.js';
+import { LEADER_CHECK_MS } from '../../../../cluster/routing/limits.js';
+import { appendChange, GETDEL_CHANGE } from '../../../../cluster/updates/string-operations.js';
+import {
+  actorNamed,
+  objectWith,
+  RUN_AGAIN_MS,
+  ScriptedNode,
+  SLOT_OF_OTHERS,
+  SLOT_OF_OWN,
+  SLOT_OF_PEER,
+} from '../../scripted-node.js';
+import { PARTITIONS } from '../storage/replica/opened-replica.js';
+
+const APPEND = appendChange(Buffer.from('!'), 100);
+const HELD = objectWith({ actor: actorNamed('a'), counter: 5, value: 'held' });
+
+async function replyToGets(scripted: ScriptedNode): Promise<void> {
+  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  await scripted.advance(0);
+}
+
+test('changes of one key that come at once are done one after the other', async (t) => {
+  const scripted = await ScriptedNode.open();
+  scripted.hold('k', HELD);
+  const clients = [scripted.openClient(), scripted.openClient(), scripted.openClient()];
+  for (const client of clients) client.modify('k', APPEND);
+  for (const _ of clients) await replyToGets(scripted);
+  for (const peer of scripted.peers) for (const sent of peer.puts) sent.reply();
+  await scripted.advance(0);
+  t.deepEqual(
+    clients.map((client) => client.last().previous),
+    ['5', '6', '7'],
+  );
+  t.deepEqual(scripted.heldValues('k', SLOT_OF_OWN), ['held!!!']);
+});
+
+test('the answer of a change that ran at another node is the answer', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 4 });
+  const client = scripted.openClient(SLOT_OF_OTHERS);
+  client.modify('k', APPEND);
+  await scripted.advance(0);
+  const [sent] = scripted.peer(2).forwards;
+  t.like(decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS), {
+    address: { key: 'k' },
+    change: APPEND,
+    again: false,
+  });
+  const answer = { failure: undefined, applied: true, previous: Buffer.from('9'), object: undefined };
+  sent?.reply(encodeReply(answer));
+  t.like(client.last(), { failure: undefined, applied: true, previous: '9' });
+});
+
+for (const [name, change] of Object.entries({ APPEND, GETDEL: GETDEL_CHANGE })) {
+  test(`${name} that may have run where the lead went away is not done again, and says that it can't be told`, async (t) => {
+    const scripted = await ScriptedNode.open();
+    scripted.hold('k', HELD, SLOT_OF_PEER);
+    const client = scripted.openClient(SLOT_OF_PEER);
+    client.modify('k', change);
+    await scripted.advance(0);
+    scripted.peer(0).up = false;
+    scripted.peer(0).forwards[0]?.fail('timeout');
+    await scripted.advance(RUN_AGAIN_MS);
+    await replyToGets(scripted);
+    t.is(client.last().failure?.code, 'OutcomeUnknown');
+    t.deepEqual(scripted.heldValues('k', SLOT_OF_PEER), ['held']);
+    for (const peer of scripted.peers) t.is(peer.puts.length, 0);
+  });
+
+  test(`${name} that a lead declined to begin before it went away is done by the next lead`, async (t) => {
+    const scripted = await ScriptedNode.open();
+    scripted.hold('k', HELD, SLOT_OF_PEER);
+    const client = scripted.openClient(SLOT_OF_PEER);
+    client.modify('k', change);
+    await scripted.advance(0);
+    scripted.peer(0).forwards[0]?.fail('refused');
+    scripted.peer(0).up = false;
+    await scripted.advance(LEADER_CHECK_MS);
+    await replyToGets(scripted);
+    for (const peer of scripted.peers) for (const sent of peer.puts) sent.reply();
+    await scripted.advance(0);
+    t.like(client.last(), { failure: undefined, applied: true, previous: name === 'APPEND' ? '5' : 'held' });
+    t.deepEqual(scripted.heldValues('k', SLOT_OF_PEER), name === 'APPEND' ? ['held!'] : ['†']);
+  });
+}
+
+test('APPEND that its lead could not begin for want of others is asked of it again, as if for the first time', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 4 });
+  const client = scripted.openClient(SLOT_OF_OTHERS);
+  client.modify('k', APPEND);
+  await scripted.advance(0);
+  const nothing = { applied: false, previous: undefined, object: undefined };
+  const failure = { code: 'ReadQuorumNotMet', answered: 1, needed: 2 } as const;
+  scripted.peer(2).forwards[0]?.reply(encodeReply({ ...nothing, failure }));
+  await scripted.advance(RETRY_MS);
+  t.like(decodeRequest(scripted.peer(2).forwards[1]?.body ?? Buffer.alloc(0), PARTITIONS), {
+    change: APPEND,
+    again: false,
+  });
+  t.is(scripted.peer(1).forwards.length, 0);
+});
+
+test('what is not allowed for its length is refused with a reason, and nothing is written', async (t) => {
+  const scripted = await ScriptedNode.open();
+  scripted.hold('k', HELD);
+  const client = scripted.openClient();
+  client.modify('k', appendChange(Buffer.from('!'), 4));
+  await replyToGets(scripted);
+  const reason = 'value would be 5 bytes long; at most 4 are allowed';
+  t.deepEqual(client.last().failure, { code: 'NotApplicable', reason });
+  t.deepEqual(scripted.heldValues('k'), ['held']);
+  for (const peer of scripted.peers) t.is(peer.puts.length, 0);
+});

@@ -1,0 +1,90 @@
+import test from 'ava';
+import { StoreError } from '../../../../cluster/ports/store.js';
+import { DISK_FORMAT, STORAGE_KIND, storageKey } from '../../../../cluster/storage/disk/layout.js';
+import { MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
+import { Upgrade } from '../../../../cluster/upgrade/upgrade.js';
+import { VERSION_MAX, VERSION_MIN } from '../../../../cluster/wire/versions.js';
+import { ManualWorld } from '../storage/disk/manual-world.js';
+import { write } from '../storage/disk/store-contract.js';
+
+const NOBODY = { get: () => undefined, values: () => [], onAdded: () => undefined, onRemoved: () => undefined };
+
+function row(name: string, value: number) {
+  return { key: storageKey(STORAGE_KIND.meta, 0, 0, name), value: Buffer.from([value, 0]) };
+}
+
+function formatIn(store: MemoryStore): number | undefined {
+  return store.disk.rows.get(row('format', 0).key.toString('latin1'))?.readUInt16LE(0);
+}
+
+for (const [rows, reason] of [
+  [[row('format', 6)], /has format 6, .* start it once with commit 89bfc78/],
+  [[row('format', DISK_FORMAT + 1)], /has format \d+, .* start the newer version/],
+  [[row('format', 8), row('spoken', VERSION_MAX + 1)], /speaks version \d+ .* start the newer one/],
+] as const) {
+  test(`a folder that another version must open is refused: ${reason.source}`, async (t) => {
+    const world = new ManualWorld();
+    const store = new MemoryStore(world.timers);
+    await world.timers.until(write(store, rows));
+    const opened = Upgrade.open(store, world.log, VERSION_MAX);
+    await t.throwsAsync(world.timers.until(opened), { instanceOf: StoreError, message: reason });
+  });
+}
+
+test('a new folder has the latest format before anything else', async (t) => {
+  const world = new ManualWorld();
+  const store = new MemoryStore(world.timers);
+  await world.timers.until(Upgrade.open(store, world.log, VERSION_MAX - 1));
+  t.is(formatIn(store), DISK_FORMAT);
+});
+
+for (const [name, rows] of [
+  ['of format 7', [row('format', 7)]],
+  ['of the previous release', [row('format', 8), row('spoken', 11)]],
+  ['whose last upgrade ended at an unsupported version', [row('format', 8), row('spoken', VERSION_MIN - 1)]],
+] as const) {
+  test(`a single node finishes the upgrade of a data directory ${name}`, async (t) => {
+    const world = new ManualWorld();
+    const store = new MemoryStore(world.timers);
+    await world.timers.until(write(store, rows));
+    const open = () => world.timers.until(Upgrade.open(store, world.log, VERSION_MAX));
+    const upgrade = await open();
+    t.is(upgrade.versionMin, VERSION_MIN);
+    t.false(upgrade.isOver);
+    upgrade.watch(NOBODY);
+    await world.timers.advance(1_000);
+    t.is(formatIn(store), DISK_FORMAT);
+    t.true((await open()).isOver);
+  });
+}
+
+for (const [versionMax, warning] of [
+  [VERSION_MAX - 1, /^protocol-version-max keeps the upgrade of the cluster from its end/],
+  [VERSION_MIN - 1, /^protocol-version-max is too low: .* lowest supported version, and its upgrade does not end/],
+] as const) {
+  test(`protocol-version-max ${versionMax} keeps a single node from finishing its upgrade, and the log says so`, async (t) => {
+    const world = new ManualWorld();
+    const store = new MemoryStore(world.timers);
+    await world.timers.until(write(store, [row('format', 8)]));
+    const upgrade = await world.timers.until(Upgrade.open(store, world.log, versionMax));
+    t.regex(world.log.lines[0].message, warning);
+    upgrade.watch(NOBODY);
+    await world.timers.advance(1_000);
+    t.is(formatIn(store), 8);
+    t.is(upgrade.versionMin, VERSION_MIN);
+    t.false(upgrade.isOver);
+  });
+}
+
+test('protocol-version-max has no effect once the upgrade has ended, and the log says so', async (t) => {
+  const world = new ManualWorld();
+  const store = new MemoryStore(world.timers);
+  await world.timers.until(write(store, [row('format', DISK_FORMAT), row('spoken', VERSION_MAX)]));
+  const upgrade = await world.timers.until(Upgrade.open(store, world.log, VERSION_MAX - 1));
+  t.regex(
+    world.log.lines[0].message,
+    /^protocol-version-max has no effect: .* does not keep a downgrade to it possible$/,
+  );
+  t.is(upgrade.versionMin, VERSION_MAX);
+  t.true(upgrade.isOver);
+});

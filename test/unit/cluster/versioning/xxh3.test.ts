@@ -1,0 +1,36 @@
+import test from 'ava';
+import { xxh3 } from '../../../../cluster/versioning/xxh3.js';
+
+/** Those of xxHash itself (`tests/sanity_test_vectors.h`), without a seed: the hash of so many bytes of its test buffer. */
+const VECTORS: readonly (readonly [length: number, hash: string])[] = [
+  [0, '2d06800538d394c2'],
+  [1, 'c44bdff4074eecdb'],
+  [6, '27b56a84cd2d7325'],
+  [12, 'a713daf0dfbb77e7'],
+  [24, 'a3fe70bf9d3510eb'],
+  [48, '397da259ecba1f11'],
+  [80, 'bcdefbbb2c47c90a'],
+  [195, 'cd94217ee362ec3a'],
+  [403, 'cdeb804d65c6dea4'],
+  [512, '617e49599013cb6b'],
+  [2048, 'dd59e2c3a5f038e0'],
+  [2099, 'c6b9d9b3fc9ac765'],
+  [2240, '6e73a90539cf2948'],
+  [2367, 'cb37aeb9e5d361ed'],
+];
+
+function testBuffer(length: number): Buffer {
+  let state = 0x9e3779b1n;
+  return Buffer.from(
+    Array.from({ length }, () => {
+      const byte = Number(state >> 56n);
+      state = BigInt.asUintN(64, state * 0x9e3779b185ebca8dn);
+      return byte;
+    }),
+  );
+}
+
+test('hashes are those of xxHash, for each way in which lengths are treated', (t) => {
+  const bytes = testBuffer(2367);
+  for (const [length, hash] of VECTORS) t.is(xxh3(bytes.subarray(0, length)), hash, `${length}`);
+});

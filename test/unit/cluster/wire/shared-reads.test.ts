@@ -1,0 +1,146 @@
+import { once } from 'node:events';
+import net from 'node:net';
+import test, { type ExecutionContext } from 'ava';
+import { readingShared } from '../../../../cluster/wire/shared-reads.js';
+import { until } from '../../server/net/connection/loopback.js';
+
+interface Side {
+  readonly client: net.Socket;
+  readonly served: net.Socket;
+  /** What has come, and the memory that it was read into. */
+  readonly texts: string[];
+  readonly memories: ArrayBufferLike[];
+}
+
+/** Both ends of a connection that reads into shared memory, and stands still until `resume`. */
+async function connected(server: net.Server, t: ExecutionContext): Promise<Side> {
+  const accepted = once(server, 'connection') as Promise<[net.Socket]>;
+  const address = server.address();
+  if (address === null || typeof address === 'string') throw new Error('the server does not listen');
+  const client = net.connect({ port: address.port, host: '127.0.0.1', allowHalfOpen: true });
+  await once(client, 'connect');
+  const texts: string[] = [];
+  const memories: ArrayBufferLike[] = [];
+  const [socket] = await accepted;
+  const served = socketOf.get(socket);
+  if (served === undefined) throw new Error('the connection was not taken');
+  received.set(served, (bytes) => {
+    texts.push(bytes.toString());
+    memories.push(bytes.buffer);
+  });
+  t.teardown(() => {
+    client.destroy();
+    served.destroy();
+  });
+  return { client, served, texts, memories };
+}
+
+const socketOf = new WeakMap<net.Socket, net.Socket>();
+const received = new WeakMap<net.Socket, (bytes: Buffer) => void>();
+
+async function listening(t: ExecutionContext): Promise<net.Server> {
+  const server = net.createServer({ allowHalfOpen: true, noDelay: true }, (accepted) => {
+    socketOf.set(
+      accepted,
+      readingShared(accepted, true, (socket, bytes) => received.get(socket)?.(bytes)),
+    );
+  });
+  server.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  t.teardown(() => server.close());
+  return server;
+}
+
+test('all sockets read into the same memory, and know who they are connected to', async (t) => {
+  const server = await listening(t);
+  const sides = [await connected(server, t), await connected(server, t)];
+  for (const [at, { client, served }] of sides.entries()) {
+    t.is(served.remotePort, client.localPort);
+    t.is(served.localPort, client.remotePort);
+    served.resume();
+    client.write(`from ${at}`);
+  }
+  await until(() => sides.every(({ texts }) => texts.join('').length === 6));
+  t.deepEqual(
+    sides.map(({ texts }) => texts.join('')),
+    ['from 0', 'from 1'],
+  );
+  t.is(new Set(sides.flatMap(({ memories }) => memories)).size, 1);
+});
+
+test('all sockets that are ready are read before the first is given its bytes', async (t) => {
+  const server = await listening(t);
+  const sides = [await connected(server, t), await connected(server, t), await connected(server, t)];
+  const bytesRead: number[] = [];
+  for (const { served } of sides) {
+    received.set(served, () => bytesRead.push(sides.reduce((sum, side) => sum + side.served.bytesRead, 0)));
+    served.resume();
+  }
+  // Node gives short writes to the kernel within the call: all are there when the sockets are looked at next.
+  for (const { client } of sides) client.write('short');
+  await until(() => bytesRead.length === 3);
+  t.deepEqual(bytesRead, [15, 15, 15]);
+});
+
+test('short and long reads, and the end behind them, are heard of in the order in which they came', async (t) => {
+  const server = await listening(t);
+  const sides: Side[] = [];
+  for (let i = 0; i < 8; i++) sides.push(await connected(server, t));
+  const sent = sides.map((_, at) =>
+    Array.from({ length: 200 }, (_text, i) => `${at}:${'x'.repeat((i * 997) % 9_000)};`),
+  );
+  const atEnd = new Map<number, string>();
+  for (const [at, { served, texts }] of sides.entries()) {
+    served.on('end', () => atEnd.set(at, texts.join('')));
+    served.resume();
+  }
+  for (let i = 0; i < 200; i++) for (const [at, { client }] of sides.entries()) client.write(sent[at]?.[i] ?? '');
+  for (const { client } of sides) client.end('last');
+  await until(() => atEnd.size === sides.length);
+  for (const [at, texts] of sent.entries()) t.true(atEnd.get(at) === `${texts.join('')}last`);
+});
+
+test('nothing is read while it stands still, and all of it afterwards, then the end', async (t) => {
+  const { client, served, texts } = await connected(await listening(t), t);
+  client.write('early');
+  served.resume();
+  await until(() => texts.length === 1);
+  served.pause();
+  let ended = false;
+  served.on('end', () => {
+    ended = true;
+  });
+  const whole = 'x'.repeat(300_000);
+  client.end(whole);
+  // What it writes itself does get through meanwhile, both ways of the event loop and back.
+  served.write('still here');
+  await once(client, 'data');
+  t.deepEqual(texts, ['early']);
+  t.false(ended);
+  served.resume();
+  await until(() => ended);
+  t.is(texts.join(''), `early${whole}`);
+  const answer = once(client, 'end');
+  served.end();
+  client.resume();
+  await answer;
+});
+
+test('its server counts it no more: closing does not wait for it', async (t) => {
+  const server = await listening(t);
+  const { client, served, texts } = await connected(server, t);
+  await new Promise((resolve) => server.close(resolve));
+  served.resume();
+  client.write('late');
+  await until(() => texts.join('') === 'late');
+  t.false(served.destroyed);
+});
+
+test('a socket that was lost at once gives one that closes', async (t) => {
+  const lost = new net.Socket();
+  const served = readingShared(lost, true, () => t.fail());
+  const closed = once(served, 'close');
+  served.destroy();
+  await closed;
+  t.pass();
+});

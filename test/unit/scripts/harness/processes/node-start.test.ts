@@ -1,0 +1,40 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import test from 'ava';
+import {
+  NODE_PROGRAM,
+  nodeStart,
+  PROGRAM_OF_MODULES,
+  startOf,
+} from '../../../../../scripts/harness/processes/node-start.js';
+
+/** As BusyBox's, it knows no -S. */
+const PLAIN_ENV = `#!/bin/sh
+case "$1" in -*) echo "env: invalid option -- '$1'" >&2; exit 1;; esac
+exec /usr/bin/env "$@"
+`;
+
+test('environment and flags for Node are those at the head of the program', (t) => {
+  t.deepEqual(startOf('#!/usr/bin/env -S A_NAME=a.b=1 node --max-semi-space-size=16 --single-threaded-gc'), {
+    environment: { A_NAME: 'a.b=1' },
+    flags: ['--max-semi-space-size=16', '--single-threaded-gc'],
+  });
+  t.deepEqual(nodeStart(NODE_PROGRAM), nodeStart(PROGRAM_OF_MODULES));
+  t.true(nodeStart().flags.length > 0);
+});
+
+test('a head without either, or that is none of a script, has none', (t) => {
+  const none = { environment: {}, flags: [] };
+  t.deepEqual(startOf('#!/usr/bin/env node'), none);
+  t.deepEqual(startOf("import 'node --flag';"), none);
+});
+
+test('the program starts where env has no -S', (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-env-'));
+  t.teardown(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, 'env'), PLAIN_ENV, { mode: 0o755 });
+  const PATH = [folder, dirname(process.execPath), process.env.PATH].join(delimiter);
+  t.regex(execFileSync(NODE_PROGRAM, ['--version'], { env: { PATH }, encoding: 'utf8' }), /^cartwheel \d/);
+});

@@ -1,0 +1,142 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { runBackup } from '../../../../server/cli/export.js';
+import { runFollow } from '../../../../server/cli/follow.js';
+import { ErrorAtAddress, messageOf } from '../../../../server/client/connection-options.js';
+import { SourceNodes } from '../../../../server/migration/from-redis/source-nodes.js';
+import { sourceTlsFiles } from '../../../../server/migration/from-redis/source-tls.js';
+import { TIMEOUTS } from '../../../../server/migration/to-redis/limits.js';
+import { Source } from '../../../../server/migration/to-redis/source.js';
+import { RedisProcess } from '../../../commands/redis-process.js';
+import { LiveServer } from '../commands/live-server.js';
+
+const WRONG_PASSWORD = '-WRONGPASS invalid username-password pair or user is disabled.\r\n';
+
+const NO_RIGHT = "-NOPERM User default has no permissions to run the 'psync' command\r\n";
+
+test.serial('a source that refuses the login, or closes the link, changes nothing in the cluster', async (t) => {
+  const node = await LiveServer.start();
+  t.teardown(() => node.stop());
+  const client = await node.connect();
+  const said = complaints(t);
+  for (const reply of [WRONG_PASSWORD, undefined]) {
+    const source = await sourceWhich(t, reply);
+    t.is(await runFollow([`redis://:wrong@127.0.0.1:${source}`, '-p', `${node.port}`, '--replace']), 1);
+    t.is(await client.ask('SET key after'), '+OK\r\n');
+  }
+  t.regex(said[0], /WRONGPASS .* Give the password in the address: redis:/);
+  t.regex(said[1], /has closed the connection\n$/);
+});
+
+test.serial('a source that takes no replicas leaves the cluster as it was', async (t) => {
+  const node = await LiveServer.start();
+  t.teardown(() => node.stop());
+  const client = await node.connect();
+  await client.ask('SET key value');
+  const said = complaints(t);
+  const heard: string[] = [];
+  const source = await sourceWhich(t, '+OK\r\n', heard);
+  t.is(await runFollow([`redis://127.0.0.1:${source}`, '-p', `${node.port}`, '--replace']), 1);
+  t.regex(said.join(''), /NOPERM/);
+  t.is(await client.ask('APPEND key s'), ':6\r\n');
+  // Valkey 9 sends hashes whose fields expire only to who says so.
+  t.regex(heard.join(''), /REPLCONF\r\n\$7\r\nversion\r\n\$5\r\n9\..*PSYNC/s);
+});
+
+test.serial('a cluster that has keys names the options of the program', async (t) => {
+  const node = await LiveServer.start();
+  t.teardown(() => node.stop());
+  await (await node.connect()).ask('SET key value');
+  const said = complaints(t);
+  const source = await sourceWhich(t, '+OK\r\n');
+  t.is(await runFollow([`redis://127.0.0.1:${source}`, '-p', `${node.port}`]), 1);
+  t.regex(said[0], /this cluster has keys: --replace deletes them/);
+});
+
+test.serial('each command says when --port names a server that is not Cartwheel', async (t) => {
+  const redis = await RedisProcess.start([]);
+  t.teardown(() => redis.stop());
+  const said = complaints(t);
+  const [url, port] = [`redis://127.0.0.1:${redis.port}`, `${redis.port}`];
+  t.is(await runFollow([url, '-p', port]), 1);
+  t.is(await runBackup([join(tmpdir(), `never-written-${port}.rdb`), '-p', port]), 1);
+  t.deepEqual(
+    said.map((text) => text.includes(`${port} is not a Cartwheel node`)),
+    [true, true],
+  );
+  const address = { host: '127.0.0.1', port: redis.port, credentials: undefined, tls: undefined };
+  await t.throwsAsync(Source.open(address, TIMEOUTS), { message: /is not a Cartwheel node/ });
+});
+
+test.serial('TLS to a port without TLS gives a hint, also while the port is silent', async (t) => {
+  const said = complaints(t);
+  t.is(await runFollow([`rediss://127.0.0.1:${await sourceWhich(t, undefined)}`]), 1);
+  t.regex(said[0], /is that a TLS port/);
+  const silent = { host: '127.0.0.1', port: await sourceWhich(t, ''), credentials: undefined, tls: {} };
+  const problem = await new Promise<string>((resolve, reject) => SourceNodes.of(silent, resolve).catch(reject));
+  t.regex(problem, /does not answer .*is that a TLS port/);
+});
+
+test('tls-replication does not turn on TLS for REPLICAOF, and replicaof-tls does', async (t) => {
+  const node = await LiveServer.start();
+  t.teardown(() => node.stop());
+  const { config } = node.server;
+  t.is(sourceTlsFiles({ ...config, foreign: { 'tls-replication': 'yes' } }), undefined);
+  t.not(sourceTlsFiles({ ...config, replicaofTls: true }), undefined);
+});
+
+test('only who names a node by options is told of options', (t) => {
+  const unreachable = new Error("127.0.0.1:1 can't be reached: no");
+  t.is(messageOf(unreachable), `${unreachable.message} (-p asks at another port)`);
+  t.is(messageOf(new ErrorAtAddress(unreachable)), unreachable.message);
+  t.regex(messageOf(new Error('NOAUTH')), /REDISCLI_AUTH/);
+});
+
+/** What programs say on standard error from now on. */
+function complaints(t: ExecutionContext): string[] {
+  const said: string[] = [];
+  const { write } = process.stderr;
+  process.stderr.write = (text) => said.push(String(text)) > 0;
+  t.teardown(() => {
+    process.stderr.write = write;
+  });
+  return said;
+}
+
+/** The port of a server that answers all but `PSYNC` with `reply`. Undefined: it closes each link. */
+async function sourceWhich(t: ExecutionContext, reply: string | undefined, heard: string[] = []): Promise<number> {
+  const sockets: Socket[] = [];
+  const server = createServer((socket) => {
+    sockets.push(socket);
+    if (reply === undefined) socket.end();
+    else {
+      socket.setEncoding('latin1').on('data', (text: string) => {
+        heard.push(text);
+        for (const [command] of text.matchAll(/^\*[^*]+/gm)) socket.write(command.includes('PSYNC') ? NO_RIGHT : reply);
+      });
+    }
+    socket.on('error', () => undefined);
+  });
+  t.teardown(() => {
+    server.close();
+    for (const socket of sockets) socket.destroy();
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return (server.address() as AddressInfo).port;
+}
+
+test.serial('a new connection of the copy closes the one that it replaces, and no other', async (t) => {
+  const node = await LiveServer.start();
+  t.teardown(() => node.stop());
+  const [lost, other, replacing] = await Promise.all([node.connect(), node.connect(), node.connect()]);
+  await lost.ask(`DYNAMO FOLLOW BEGIN 127.0.0.1 ${await sourceWhich(t, undefined)}`);
+  const { id } = node.server.following;
+  await lost.ask(`DYNAMO FOLLOW AS ${id} commands`);
+  await other.ask(`DYNAMO FOLLOW AS ${id} values`);
+  await replacing.ask(`DYNAMO FOLLOW AS ${id} commands`);
+  t.is([...node.server.clients].filter(({ isClosed }) => !isClosed).length, 2);
+  t.deepEqual([await other.ask('SET a 1'), await replacing.ask('SET b 1')], ['+OK\r\n', '+OK\r\n']);
+});

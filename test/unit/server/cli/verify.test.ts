@@ -1,0 +1,69 @@
+import { setImmediate } from 'node:timers/promises';
+import test from 'ava';
+import { readVerifyOptions } from '../../../../server/cli/verify-options.js';
+import { compareKey } from '../../../../server/migration/verify/compare-key.js';
+import { MISSING } from '../../../../server/migration/verify/difference.js';
+import { type KeyReader, keyChanged, UnreadableKey } from '../../../../server/migration/verify/key-reader.js';
+import { type Observation, recheck } from '../../../../server/migration/verify/recheck.js';
+import { Report } from '../../../../server/migration/verify/report.js';
+import { Semaphore } from '../../../../server/migration/verify/semaphore.js';
+
+function recheckWith(first: NonNullable<Observation>, ...later: Observation[]) {
+  return recheck(first, async () => (later.length > 1 ? later.shift() : later[0]));
+}
+
+test('a difference is confirmed by two equal checks in a row', async (t) => {
+  const [a, b] = [{ reason: 'a' }, { reason: 'b' }];
+  t.deepEqual(await recheckWith(a, b, keyChanged(), MISSING), { verdict: 'different', reason: MISSING.reason });
+  t.like(await recheckWith(a, b, a, b, a), { verdict: 'unverified' });
+  t.is(await recheckWith(a, b, undefined), undefined);
+});
+
+test('a key that a server cannot read is unverified', async (t) => {
+  const error = new UnreadableKey('IOERR');
+  t.deepEqual(await recheckWith(error, error), { verdict: 'unverified', reason: 'IOERR' });
+});
+
+test('a value of a module never counts as equal', async (t) => {
+  const reader = (type: string) => ({ ask: async () => type, askIfKnown: async () => -1 }) as unknown as KeyReader;
+  const compare = (type: string) =>
+    compareKey([reader('ReJSON-RL'), reader(type)], { ttlToleranceMs: 0, ignoresSiblings: false }, new Semaphore(1));
+  t.regex(String((await compare('none'))?.reason), /^missing .* ReJSON-RL cannot be compared/);
+  await t.throwsAsync(compare('ReJSON-RL'), { instanceOf: UnreadableKey, message: /cannot be compared/ });
+});
+
+test('the semaphore admits in order, and a weight above its capacity alone', async (t) => {
+  const semaphore = new Semaphore(10);
+  const admitted: number[] = [];
+  for (const weight of [4, 6, 50, 1]) void semaphore.acquire(weight).then(() => admitted.push(weight));
+  for (const [released, expected] of [
+    [4, [4, 6]],
+    [6, [4, 6, 50]],
+    [50, [4, 6, 50, 1]],
+  ] as const) {
+    semaphore.release(released);
+    await setImmediate();
+    t.deepEqual(admitted, [...expected]);
+  }
+});
+
+test('an incomplete comparison never reports "no differences", and leaves no progress line on a terminal', (t) => {
+  let screen = '';
+  const terminal = { isTTY: true, columns: 21, write: (text: string) => (screen += text) };
+  new Report(terminal, terminal).finish(false);
+  t.deepEqual(screen.split('\r\x1b[K'), [
+    '',
+    'starting: 0 source k',
+    'keys compared: 0\nresult: incomplete (so far 0 different, 0 unverified)\n',
+  ]);
+});
+
+test('wrong options are explained', (t) => {
+  const read = (...flags: string[]) => readVerifyOptions(['redis://db', ...flags], {});
+  t.is(read('--help'), '');
+  t.is(readVerifyOptions([], {}), 'expected the address of a server');
+  t.is(read('--allow-extra=both'), '--allow-extra: expected cluster or source');
+  t.regex(String(read('--timeout-ms=0')), /--timeout-ms: expected 1 to/);
+  t.regex(String(read('--ttl-tolerance-ms=1s')), /--ttl-tolerance-ms: expected 0 to/);
+  t.like(read(), { allowsExtraIn: undefined, ttlToleranceMs: 0, recheckDelayMs: 1000, timeoutMs: 30_000 });
+});

@@ -1,0 +1,167 @@
+/** Arrays beside the replies that are recorded: long ones, their limits, their events and rights, and the ways in and out. */
+import test, { type ExecutionContext } from 'ava';
+import { NodeTimers } from '../../../../cluster/ports/node-timers.js';
+import { MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
+import { NodeClient } from '../../../../server/client/node-client.js';
+import { FileParser } from '../../../../server/datatypes/rdb/file-parser.js';
+import { sealed } from '../../../../server/datatypes/rdb/payload.js';
+import { restored } from '../../../../server/datatypes/rdb/value-payload.js';
+import { RDB_VERSION } from '../../../../server/datatypes/rdb/versioned-payload.js';
+import { KeyExport } from '../../../../server/migration/import-export/export-keys.js';
+import { KeyImport } from '../../../../server/migration/import-export/import-keys.js';
+import { bulk, LiveServer } from './live-server.js';
+
+const LONG = 100_000;
+const AT_ONCE = 5_000;
+/** So far apart that the last is near the highest index. */
+const APART = 184_467_440_737_095n;
+const FAR = '18446744073709551614';
+
+async function started(t: ExecutionContext, ...given: Parameters<typeof LiveServer.start>): Promise<LiveServer> {
+  const live = await LiveServer.start(...given);
+  t.teardown(() => live.stop());
+  return live;
+}
+
+async function clientOf(t: ExecutionContext, { port }: LiveServer): Promise<NodeClient> {
+  const client = await NodeClient.open({ host: '127.0.0.1', port, credentials: undefined, tls: undefined });
+  t.teardown(() => client.close());
+  return client;
+}
+
+/** The numbers below `count`, in no order, each at its multiple of `APART`. */
+async function fill(client: NodeClient, key: string, count: number): Promise<void> {
+  for (let first = 0; first < count; first += AT_ONCE) {
+    const numbers = Array.from({ length: AT_ONCE }, (_, at) => ((first + at) * 7_919) % count);
+    await client.ask('ARMSET', key, ...numbers.flatMap((number) => [`${BigInt(number) * APART}`, `${number}`]));
+  }
+}
+
+async function exported(client: NodeClient, version: number): Promise<readonly [KeyExport, Buffer, string[]]> {
+  const losses: string[] = [];
+  const pieces: Buffer[] = [];
+  const keys = new KeyExport(
+    client,
+    async (bytes) => void pieces.push(bytes),
+    version,
+    (_db, name, loss) => losses.push(`${name} ${loss}`),
+  );
+  await keys.run(() => undefined);
+  return [keys, Buffer.concat(pieces), losses];
+}
+
+test.serial(
+  `an array of ${LONG} scattered elements is in order, and a write to it stores next to nothing`,
+  async (t) => {
+    const store = new MemoryStore(new NodeTimers());
+    const write = store.write.bind(store);
+    let storedBytes = 0;
+    store.write = (rows, ...rest) => {
+      for (const { value } of rows) storedBytes += value?.length ?? 0;
+      write(rows, ...rest);
+    };
+    const client = await clientOf(t, await started(t, {}, undefined, store));
+    await fill(client, 'long', LONG);
+    t.is(await client.ask('ARCOUNT', 'long'), LONG);
+    t.is(String(await client.ask('ARLEN', 'long')), `${BigInt(LONG - 1) * APART + 1n}`);
+    t.is(String(await client.ask('AROP', 'long', '0', FAR, 'SUM')), `${(LONG * (LONG - 1)) / 2}`);
+    t.is(String(await client.ask('ARSCAN', 'long', `${2n * APART}`, '1')), `${2n * APART},2,${APART},1`);
+    t.deepEqual(await client.ask('ARGREP', 'long', '-', '+', 'RE', '^0*3$'), [Number(3n * APART)]);
+    const costs: number[] = [];
+    for (let at = 1; at <= 9; at++) {
+      storedBytes = 0;
+      t.is(await client.ask('ARSET', 'long', `${at}`, 'new'), 1);
+      costs.push(storedBytes);
+    }
+    // The node stores other things now and then.
+    t.true(Math.min(...costs) > 0 && Math.min(...costs) < 300, `${costs}`);
+    t.is(await client.ask('ARDELRANGE', 'long', '1', FAR), LONG - 1 + costs.length);
+    t.is(await client.ask('ARLEN', 'long'), 1);
+  },
+);
+
+test.serial('an array with more elements than fit in memory answers what names its indexes', async (t) => {
+  const client = await (
+    await started(t, {}, undefined, undefined, { smallElementsMax: 8, openElementsMax: 200 })
+  ).connect();
+  await client.ask('ARINSERT k a b');
+  for (let at = 2; at < 300; at++) await client.ask(`ARSET k ${at} v${at}`);
+  t.regex(await client.ask('ARSCAN k 0 1'), /^-ERR this key has too many elements/);
+  t.is(await client.ask('ARSET k 299 x y'), ':1\r\n');
+  t.is(await client.ask('ARDEL k 0 900'), ':1\r\n');
+  t.is(await client.ask('ARMGET k 0 300'), `*2\r\n$-1\r\n${bulk('y')}`);
+  t.is(await client.ask('ARCOUNT k'), ':300\r\n');
+  t.is(await client.ask('ARNEXT k'), ':2\r\n');
+});
+
+test.serial('a long array comes back from a file for Redis 8, and a file for 7.0 names it as left out', async (t) => {
+  const client = await clientOf(t, await started(t));
+  await fill(client, 'long', 2 * AT_ONCE);
+  await client.ask('ARSEEK', 'long', '77');
+  await client.ask('SET', 'text', 'x');
+  const payload = await client.ask('DUMP', 'long');
+  const [older, , losses] = await exported(client, RDB_VERSION.redis70);
+  t.deepEqual([older.written, older.arrays, losses], [1, 1, ['long array']]);
+  const [, file] = await exported(client, RDB_VERSION.redis88);
+  await client.ask('FLUSHALL');
+  const [keys, parser] = [new KeyImport(client, false), new FileParser()];
+  for (const entry of [...parser.push(file), ...parser.last()]) await keys.take(entry);
+  await keys.end();
+  t.is(keys.counts.written, 2);
+  t.is(await client.ask('COPY', 'long', 'copy'), 1);
+  t.is(String(await client.ask('RESTORE', 'restored', '0', payload as Buffer)), 'OK');
+  for (const key of ['long', 'copy', 'restored']) t.deepEqual(await client.ask('DUMP', key), payload, key);
+  t.is(await client.ask('ARNEXT', 'long'), 77);
+  t.is(await client.ask('TTL', 'long'), -1);
+});
+
+test('a payload whose array is empty, has an index twice or one that is too high is refused', (t) => {
+  const element = [0, 1, 97];
+  const highest = [0x81, ...Array(8).fill(255)];
+  const of = (...bytes: number[]) => restored(sealed([Buffer.of(28, ...bytes)], 14), 100);
+  t.like(of(1, 0, 5, ...element), { type: 'array' });
+  t.is(of(0, 1, 5), 'data');
+  t.is(of(2, 0, 5, ...element, 5, ...element), 'data');
+  t.is(of(1, 0, ...highest, ...element), 'data');
+  t.is(of(1, 1, ...highest, 5, ...element), 'data');
+  t.is(of(1, 0, 5, 4, 1, 97), 'data');
+});
+
+test.serial('ARGREP ends where a matcher that goes back would not, and refuses what would take too long', async (t) => {
+  const client = await clientOf(t, await started(t));
+  const grep = (expression: string) => client.ask('ARGREP', 'k', '-', '+', 'RE', expression);
+  await client.ask('ARSET', 'k', '0', 'a'.repeat(100_000));
+  t.deepEqual(await grep('(a+)+b'), []);
+  t.deepEqual(await grep(`${'('.repeat(1_000)}a${')'.repeat(1_000)}`), [0]);
+  t.regex(String(await grep('((a{255}){255}){255}')), /too large, maximum is 10000 states$/);
+  t.regex(String(await grep('(a{255}){10}')), /a value of 100000 bytes is too long for these patterns$/);
+  t.regex(String(await grep('a{~1}')), /approximate regular expressions are not supported$/);
+});
+
+test.serial('arrays have their events, their category, their type in SCAN, and a size', async (t) => {
+  const live = await started(t, { loginDelayMaxMs: 0 });
+  const [client, subscriber] = [await live.connect(), await live.connect()];
+  await client.ask('CONFIG SET notify-keyspace-events Kag');
+  await subscriber.ask('HELLO 3');
+  await subscriber.ask('SUBSCRIBE __keyspace@0__:k');
+  const lines = ['ARSEEK k 1', 'ARSET k 0 a', 'ARMSET k 1 b', 'ARDEL k 9', 'ARDEL k 0', 'ARSEEK k 2', 'ARINSERT k c'];
+  for (const line of [...lines, 'ARRING k 9 d', 'ARDELRANGE k 0 9']) await client.ask(line);
+  let heard = '';
+  while (!heard.includes(bulk('del'))) heard += await subscriber.ask('PING');
+  const events = Array.from(heard.matchAll(/:k\r\n\$\d+\r\n(\w+)/g), ([, event]) => event);
+  t.is(events.join(' '), 'arset armset ardel arseek arinsert arring ardelrange del');
+
+  await client.ask('ACL SETUSER some on nopass ~* +@array');
+  t.regex(await client.ask('ACL LIST'), /user some .* -@all \+@array\r\n/);
+  t.is(await client.ask('ACL DRYRUN some ARSET k 0 a'), '+OK\r\n');
+  t.regex(await client.ask('ACL DRYRUN some GET k'), /no permissions/);
+  t.regex(await client.ask('ACL CAT array'), /^\*18\r\n/);
+
+  await client.ask('ARSET k 0 a');
+  await client.ask('HSET h a 1');
+  t.is(await client.ask('SCAN 0 TYPE array'), `*2\r\n${bulk('0')}*1\r\n${bulk('k')}`);
+  const usage = async (): Promise<number> => Number((await client.ask('MEMORY USAGE k')).slice(1));
+  const before = await usage();
+  await client.ask(`ARSET k 1 ${'v'.repeat(1_000)}`);
+  t.is((await usage()) - before, 1_024);
+});

@@ -1,0 +1,122 @@
+/** Scripts through a node that does not lead their keys. */
+import test, { type ExecutionContext } from 'ava';
+import { toRead } from '../../../../cluster/executor/locked-key.js';
+import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
+import { bulk, LiveServer } from './live-server.js';
+
+const DEADLINE_MS = 120_000;
+const INCR = 'redis.call("incr", KEYS[1])';
+const COUNT = `EVAL 'return ${INCR}' 1 k`;
+
+function leaderOf({ server }: LiveServer, key: string) {
+  const session = server.node.openSession();
+  return session.soleLeader([toRead(session.addressOf(0, Buffer.from(key)))]);
+}
+
+/** `leader` leads `k`, and `origin` leads `other`. */
+async function open(t: ExecutionContext) {
+  t.timeout(DEADLINE_MS);
+  const cluster = await LiveServer.startCluster(3, { luaTimeLimit: DEADLINE_MS });
+  t.teardown(() => Promise.all(cluster.map((server) => server.stop())));
+  const keys = Array.from({ length: 50 }, (_, at) => `key${at}`);
+  const seesAll = (node: LiveServer) => new Set(keys.flatMap((key) => leaderOf(node, key)?.id ?? [])).size === 3;
+  await waitUntil('all nodes lead', DEADLINE_MS, () => cluster.every(seesAll) || 'some do not');
+  const at = cluster.findIndex((node) => leaderOf(node, 'k')?.peer === undefined);
+  const [leader, origin] = [cluster[at], cluster[(at + 1) % 3]];
+  const other = keys.find((key) => leaderOf(origin, key)?.peer === undefined);
+  const sent = (): number => origin.server.node.counters.transactions_sent;
+  const client = await origin.connect();
+  // The start of the interpreter would make the first script a long one.
+  await client.ask(`EVAL 'return redis.call("ping")' 0`);
+  await client.ask('DEL k\r\nINCR {k}ready');
+  return { leader, origin, other, sent, client };
+}
+
+test.serial("a forwarded script has its client's order, database and protocol, and its errors", async (t) => {
+  const { client, leader, sent } = await open(t);
+  await client.ask('HELLO 3\r\nSELECT 2');
+  t.is(await client.ask(`SET k 5\r\n${COUNT}\r\n${COUNT}\r\nGET k`), `+OK\r\n:6\r\n:7\r\n${bulk('7')}`);
+  t.is(await client.ask(`EVAL 'return {map={a=ARGV[1]}}' 1 k b`), `%1\r\n${bulk('a')}${bulk('b')}`);
+  t.regex(await client.ask(`EVAL_RO 'return ${INCR}' 1 k`), /^-ERR Write commands are not allowed/);
+  t.regex(await client.ask(`EVAL '${INCR} redis.call("lpop", KEYS[1])' 1 k`), /^-WRONGTYPE /);
+  t.regex(await client.ask(`EVALSHA ${'0'.repeat(40)} 1 k`), /^-NOSCRIPT /);
+  t.regex(await client.ask(`EVAL 'return (' 1 k`), /^-ERR Error compiling/);
+  t.is(sent(), 5);
+  t.is(await (await leader.connect()).ask('GET k\r\nSELECT 2\r\nGET k'), `$-1\r\n+OK\r\n${bulk('8')}`);
+  t.regex(await client.ask('INFO commandstats'), /cmdstat_lpop:calls=1,.*failed_calls=1/);
+  t.is(leader.server.commands.findFull('lpop')?.calls, 0);
+});
+
+test.serial('a forwarded function publishes once, before what its client publishes next', async (t) => {
+  const { client, origin, sent } = await open(t);
+  const listener = await origin.connect();
+  await listener.ask('HELLO 3\r\nSUBSCRIBE news');
+  const body = "return redis.call('publish', 'news', 'first')";
+  await client.ask(`FUNCTION LOAD "#!lua name=lib\\nredis.register_function('Tell', function() ${body} end)"`);
+  t.is(await client.ask('FCALL tell 1 k\r\nPUBLISH news second'), ':1\r\n:1\r\n');
+  t.deepEqual((await listener.ask('PING')).match(/first|second/g), ['first', 'second']);
+  t.is(sent(), 1);
+});
+
+test.serial("a declined script and its client's later ones run once at the origin, in order", async (t) => {
+  const { client, other, sent } = await open(t);
+  const longReply = `EVAL 'return {${INCR}, string.rep("x", 70000)}' 1 k`;
+  const otherLeader = `EVAL 'redis.call("incr", ARGV[1]) return ${INCR}' 1 k ${other}`;
+  for (const unsuited of [longReply, otherLeader]) {
+    await client.ask('DEL k');
+    const before = sent();
+    const replies = await client.ask([COUNT, unsuited, COUNT].join('\r\n'));
+    t.deepEqual(replies.match(/:\d+/g), [':1', ':2', ':3']);
+    t.true(sent() - before <= 1);
+  }
+  t.is(await client.ask(`GET ${other}`), bulk('1'));
+});
+
+test.serial('after the leader has lost a script, the origin backs off and then sends the text again', async (t) => {
+  const { client, sent } = await open(t);
+  await client.ask(COUNT);
+  await client.ask('SCRIPT FLUSH');
+  for (let count = 2; count <= 18; count++) t.is(await client.ask(COUNT), `:${count}\r\n`);
+  t.is(sent(), 1);
+  t.is(await client.ask(COUNT), ':19\r\n');
+  t.is(sent(), 2);
+});
+
+test.serial('a long script returns to its origin, where it can be killed', async (t) => {
+  const { client, origin, sent } = await open(t);
+  const reply = client.ask(`EVAL '${INCR} while true do end' 1 k`);
+  const killer = await origin.connect();
+  await waitUntil('it is killed', DEADLINE_MS, async () => (await killer.ask('SCRIPT KILL')) === '+OK\r\n' || 'idle');
+  t.regex(await reply, /Script killed by user/);
+  t.is(sent(), 0);
+  t.is(await client.ask(COUNT), ':1\r\n');
+});
+
+test.serial('scripts stay at an origin that must check or observe their commands', async (t) => {
+  const { client, origin, sent } = await open(t);
+  await client.ask('ACL SETUSER u on >p ~* &* +@all -incr');
+  t.regex(await (await origin.connect()).ask(`AUTH u p\r\n${COUNT}`), /can't run this command/);
+  t.regex(await (await origin.connect()).ask(`HELLO 3\r\nCLIENT TRACKING on\r\n${COUNT}`), /:1\r\n/);
+  await client.ask('CONFIG SET notify-keyspace-events KA');
+  t.is(await client.ask(COUNT), ':2\r\n');
+  await client.ask('CONFIG SET notify-keyspace-events ""');
+  await (await origin.connect()).ask('MONITOR');
+  t.is(await client.ask(COUNT), ':3\r\n');
+  t.is(sent(), 0);
+});
+
+test.serial('later commands keep waiting for a script whose undeclared keys are locked at once', async (t) => {
+  const { client, leader } = await open(t);
+  const script = `EVAL 'return redis.call("incr", "{k}hidden")' 1 k\r\n`;
+  for (const each of [client, await leader.connect()]) {
+    await each.ask('SET {k}hidden 0');
+    await each.ask(script.repeat(300));
+    t.is(await each.ask(`${script}GET {k}hidden`), `:301\r\n${bulk('301')}`);
+  }
+});
+
+test.serial('a forwarded script uses the database that was selected when it arrived', async (t) => {
+  const { client } = await open(t);
+  await client.ask(`${COUNT}\r\n`.repeat(200));
+  t.is(await client.ask(`${COUNT}\r\nSELECT 1\r\n${COUNT}`), ':201\r\n+OK\r\n:1\r\n');
+});

@@ -1,0 +1,258 @@
+/** A whole server on 127.0.0.1 over a store in memory, and clients that see its replies byte by byte. */
+import net from 'node:net';
+import type { Membership } from '../../../../cluster/membership/membership.js';
+import { StaticMembership } from '../../../../cluster/membership/static-membership.js';
+import { ClusterNode } from '../../../../cluster/node.js';
+import type { NodeOptions } from '../../../../cluster/options.js';
+import type { Log } from '../../../../cluster/ports/log.js';
+import { nodeClock } from '../../../../cluster/ports/node-clock.js';
+import { nodeRandom } from '../../../../cluster/ports/node-random.js';
+import { NodeTimers } from '../../../../cluster/ports/node-timers.js';
+import type { Store } from '../../../../cluster/ports/store.js';
+import { MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
+import { PEER_TIMEOUT_MS_MAX } from '../../../../cluster/wire/limits.js';
+import { nodeTransport } from '../../../../cluster/wire/node-transport.js';
+import { freePorts } from '../../../../scripts/harness/processes/ports.js';
+import { pause } from '../../../../scripts/harness/processes/wait.js';
+import { AccessControl } from '../../../../server/acl/access-control.js';
+import { Dispatcher } from '../../../../server/commands/dispatch.js';
+import { answerStatus } from '../../../../server/commands/dynamo/dynamo-status.js';
+import { receiveScripts } from '../../../../server/commands/scripting/received-scripts.js';
+import { Server } from '../../../../server/commands/server.js';
+import { commandRows, keyFunctions } from '../../../../server/commands/table.js';
+import { completeConfig } from '../../../../server/config/config.js';
+import { Settings } from '../../../../server/config/settings.js';
+import { commandSetOf } from '../../../../server/datatypes/key-function.js';
+import { LatencyBook } from '../../../../server/monitoring/node/latency-book.js';
+import { LatencySpikes } from '../../../../server/monitoring/node/latency-spikes.js';
+import { Statistics } from '../../../../server/monitoring/node/statistics.js';
+import { ClientRegistry } from '../../../../server/net/connection/client-registry.js';
+import { ClientListener } from '../../../../server/net/connection/listener.js';
+import { FaultInjection } from '../../../../server/net/fault-injection/fault-injection.js';
+import { TransportSecurity } from '../../../../server/net/tls/transport-security.js';
+import { clientLimitsOf } from '../../../../server/process/client-limits.js';
+import { settingsOfNode } from '../../../../server/process/node-options.js';
+import { CommandTable } from '../../../../server/protocol/catalog/command-table.js';
+
+/** Against what hangs, no limit on speed. */
+const DEADLINE_MS = 120_000;
+const GRACE_MS = 100;
+const LOOK_MS = 10;
+/** Where many processes share a core a request may take long: that is no error. */
+const PATIENT_MS = 10_000;
+const PARTITIONS = 64;
+const CRLF = '\r\n';
+
+const quiet = (): void => undefined;
+const log: Log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
+
+type Sizes = Pick<NodeOptions, 'openElementsMax' | 'smallElementsMax'>;
+
+export class LiveServer {
+  /** How often a client has asked the server to stop. */
+  stopsAsked = 0;
+  readonly #closers: (() => Promise<void> | void)[] = [];
+  readonly #clients: RawClient[] = [];
+
+  private constructor(
+    readonly port: number,
+    readonly server: Server,
+  ) {}
+
+  /** Servers that are one cluster, each on ports of its own. */
+  static async startCluster(
+    count: number,
+    given: Readonly<Record<string, unknown>> = {},
+    sizes: Sizes = {},
+  ): Promise<LiveServer[]> {
+    const ports = await freePorts(2 * count);
+    const members = Array.from({ length: count }, (_, k) => ({
+      host: '127.0.0.1',
+      port: ports[k] ?? 0,
+      peerPort: ports[count + k] ?? 0,
+    }));
+    const starting = members.map((self) => {
+      const membership = new StaticMembership(self, members, PARTITIONS);
+      const { port, peerPort } = self;
+      const patience = { requestTimeoutMs: PATIENT_MS, peerTimeoutMs: PEER_TIMEOUT_MS_MAX };
+      const own = { port, peerPort, partitions: PARTITIONS, ...patience, ...given };
+      return LiveServer.start(own, membership, undefined, sizes);
+    });
+    const cluster = await Promise.all(starting);
+    for (const { server } of cluster) {
+      const { node } = server;
+      while (!node.membership.nodes().every(({ id }) => node.isReachable(id))) await pause(LOOK_MS);
+    }
+    return cluster;
+  }
+
+  /** `members` takes the place of that of a node which stands alone, `stored` that of an empty store. `sizes`: as for a node. */
+  static async start(
+    given: Readonly<Record<string, unknown>> = {},
+    members?: Membership,
+    stored?: Store,
+    sizes: Sizes = {},
+  ): Promise<LiveServer> {
+    const timers = new NodeTimers();
+    const latencies = new LatencyBook(timers);
+    const world = { clock: nodeClock, timers, random: nodeRandom, transport: nodeTransport, latencies, log };
+    const config = completeConfig({ port: 0, ...given });
+    const alone = { host: '127.0.0.1', port: 1, peerPort: 2 };
+    const membership = members ?? new StaticMembership(alone, [], config.partitions);
+    const isDebugged = config.enableDebugCommand !== 'no';
+    const faults = isDebugged ? new FaultInjection(timers, () => membership.members()) : undefined;
+    const store = stored ?? new MemoryStore(timers);
+    const machine = { ...world, clock: faults?.clock(nodeClock) ?? nodeClock };
+    const node = await ClusterNode.open(machine, faults?.store(store) ?? store, {
+      membership,
+      ...settingsOfNode(config),
+      commands: commandSetOf(keyFunctions),
+      ...sizes,
+      secret: 'a secret of this test',
+      listen: given.peerPort === undefined ? undefined : { host: '127.0.0.1', port: config.peerPort },
+      background: { targetMs: 0, rateMin: config.backgroundRateMin, rateMax: config.backgroundRateMax },
+    });
+    node.replica.start();
+    const settings = new Settings(config);
+    const limits = clientLimitsOf(settings);
+    const clients = new ClientRegistry(world, limits);
+    const statistics = new Statistics(timers, clients.totals);
+    const commands = new CommandTable(commandRows);
+    const access = new AccessControl({ settings, commands, clients, clock: nodeClock, timers, log });
+    const security = new TransportSecurity(world, settings);
+    const server = new Server({
+      settings,
+      node,
+      latency: latencies,
+      clients,
+      commands,
+      statistics,
+      spikes: new LatencySpikes(nodeClock, () => settings.config.latencyMonitorThreshold),
+      timers,
+      access,
+      security,
+      clock: node.clock,
+      log,
+      faults,
+      shutDown: () => {
+        live.stopsAsked++;
+      },
+    });
+    answerStatus(server);
+    const listener = new ClientListener(world, clients, limits, new Dispatcher(server, commands));
+    receiveScripts(server, listener);
+    const port = await listener.listen({ bind: ['127.0.0.1'], port: config.port, backlog: 16 });
+    const live = new LiveServer(port, server);
+    live.#closers.push(
+      () => listener.close(GRACE_MS),
+      () => security.close(),
+      () => server.close(),
+      () => node.close(),
+      () => latencies.close(),
+    );
+    return live;
+  }
+
+  async connect(): Promise<RawClient> {
+    const client = await RawClient.connect(this.port);
+    this.#clients.push(client);
+    return client;
+  }
+
+  async stop(): Promise<void> {
+    for (const client of this.#clients) client.close();
+    for (const close of this.#closers) await close();
+  }
+}
+
+/** Sends inline commands; an `ECHO` behind each marks where its reply ends, so that no reply needs to be understood. */
+export class RawClient {
+  #received = '';
+  /** The end of `#received`. Searching all of a long reply after each chunk would take quadratic time. */
+  #unsearched = '';
+  #isEnded = false;
+  #marks = 0;
+  #wake: () => void = () => undefined;
+
+  private constructor(readonly socket: net.Socket) {
+    socket.setEncoding('latin1');
+    socket.on('data', (text: string) => {
+      this.#received += text;
+      this.#unsearched += text;
+      this.#wake();
+    });
+    const ended = (): void => {
+      this.#isEnded = true;
+      this.#wake();
+    };
+    socket.on('end', ended);
+    socket.on('close', ended);
+    socket.on('error', ended);
+  }
+
+  static connect(port: number): Promise<RawClient> {
+    return new Promise((resolve, reject) => {
+      const socket = net.connect(port, '127.0.0.1');
+      socket.once('error', reject);
+      socket.once('connect', () => resolve(new RawClient(socket)));
+    });
+  }
+
+  /** All bytes that the server answers to one inline command, one char each. Rejects if it closes the connection. */
+  async ask(line: string): Promise<string> {
+    const mark = `mark-${this.#marks++}`;
+    this.socket.write(`${line}${CRLF}ECHO ${mark}${CRLF}`, 'latin1');
+    const end = `$${mark.length}${CRLF}${mark}${CRLF}`;
+    await this.#until(() => {
+      if (this.#unsearched.includes(end) || this.#isEnded) return true;
+      this.#unsearched = this.#unsearched.slice(-end.length);
+      return false;
+    });
+    const at = this.#received.indexOf(end);
+    if (at < 0) throw new Error(`no answer to '${line}' but: ${this.#received}`);
+    const reply = this.#received.slice(0, at);
+    this.#received = this.#received.slice(at + end.length);
+    return reply;
+  }
+
+  /** Sends a command after which the server closes the connection; gives all that it still sent. */
+  async askLast(line: string): Promise<string> {
+    this.socket.write(line + CRLF, 'latin1');
+    return this.ended();
+  }
+
+  /** Waits for the server to close the connection. */
+  async ended(): Promise<string> {
+    await this.#until(() => this.#isEnded);
+    return this.#received;
+  }
+
+  close(): void {
+    this.socket.destroy();
+  }
+
+  async #until(isSo: () => boolean): Promise<void> {
+    let isLate = false;
+    const deadline = setTimeout(() => {
+      isLate = true;
+      this.#wake();
+    }, DEADLINE_MS);
+    while (!isSo() && !isLate) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+    clearTimeout(deadline);
+    if (!isSo()) throw new Error(`no complete answer in ${DEADLINE_MS} ms, but: ${this.#received}`);
+  }
+}
+
+/** A bulk string in RESP. */
+export function bulk(text: string): string {
+  return `$${text.length}${CRLF}${text}${CRLF}`;
+}
+
+/** An array of bulk strings in RESP. */
+export function bulks(...texts: string[]): string {
+  return `*${texts.length}${CRLF}${texts.map(bulk).join('')}`;
+}

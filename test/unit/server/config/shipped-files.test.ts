@@ -1,0 +1,31 @@
+/** The files that Redis 5.0 to 8.8 and Valkey 7.2 to 9.1 come with. */
+import { readFileSync } from 'node:fs';
+import test from 'ava';
+import { optionRow } from '../../../../server/config/config.js';
+import { loadConfig } from '../../../../server/config/load-config.js';
+import { usualName } from '../../../../server/config/option-aliases.js';
+import { redisOption, withoutEffect } from '../../../../server/config/redis-options.js';
+import { givenFiles } from './given-files.js';
+
+const SHIPPED = readFileSync('test/unit/server/config/shipped.conf', 'utf8');
+/** What stands behind a `#` is an option too: `# hz 10`. */
+const lines = SHIPPED.split('\n').flatMap((line) => /^(?:# )?([a-z][\w-]+ \S.*)$/.exec(line)?.[1] ?? []);
+
+function load(content: string) {
+  return loadConfig({ argv: ['redis.conf'], environment: {}, files: givenFiles({ 'redis.conf': content }) });
+}
+
+test('a file with all lines that the files of Redis and Valkey have starts a node', (t) => {
+  const config = load(SHIPPED);
+  t.is(config.port, 6379);
+  t.deepEqual(config.bind, ['127.0.0.1', '-::1']);
+  t.regex(withoutEffect(config.foreign) ?? '', /hz, dynamic-hz.* \(this works differently here\)/);
+});
+
+for (const line of lines) {
+  test(`a file may have the line ${line}`, (t) => {
+    const [name = ''] = line.split(' ');
+    t.notThrows(() => load(line));
+    t.true((optionRow(usualName(name)) === undefined) !== (redisOption(usualName(name)) === undefined));
+  });
+}

@@ -1,0 +1,73 @@
+import test from 'ava';
+import { workNow } from '../../../../cluster/collections/key-command.js';
+import { OneRow } from '../../../../cluster/collections/one-row.js';
+import type { ActorId } from '../../../../cluster/versioning/actor.js';
+import {
+  askingFacts,
+  CHANGED,
+  IS_MISSING,
+  NEW_CONSUMER,
+  partsOf,
+  REMOVED,
+  TOLD,
+  TRIMMED,
+  WAS_MISSING,
+} from '../../../../server/datatypes/key-facts.js';
+import { encodeRequest } from '../../../../server/datatypes/key-function.js';
+import { COMMANDS, heldOf, Side } from '../../cluster/collections/side.js';
+
+/** Runs requests on one value, of the type of the first. */
+function openKey(): { run(request: Buffer): Buffer } {
+  const side = new Side('1'.repeat(16) as ActorId);
+  let live: OneRow | undefined;
+  return {
+    run(request) {
+      const command = COMMANDS.decode(request);
+      live ??= command.type && OneRow.open(command.type, heldOf(null), side);
+      live?.log.beginCommand();
+      const running = command.run(live, side);
+      return Buffer.isBuffer(running) ? running : workNow(running);
+    },
+  };
+}
+
+function requestOf(line: string): Buffer {
+  return encodeRequest(
+    line.split(' ').map((word) => Buffer.from(word)),
+    2,
+  );
+}
+
+test('who asks hears what a command has found and done, behind its reply', (t) => {
+  const cases: readonly (readonly (readonly [line: string, reply: string, facts: number])[])[] = [
+    [
+      ['rpush k a b', ':2\r\n', TOLD | WAS_MISSING | CHANGED],
+      ['lpop k', '$1\r\na\r\n', TOLD | CHANGED | REMOVED],
+      ['lrem k 0 x', ':0\r\n', TOLD],
+      ['lpop k 5', '*1\r\n$1\r\nb\r\n', TOLD | CHANGED | REMOVED | IS_MISSING],
+      ['lpop k', '$-1\r\n', TOLD | WAS_MISSING | IS_MISSING],
+      ['rpush k a', ':1\r\n', TOLD | WAS_MISSING | CHANGED],
+      ['lset k 7 x', '-ERR index out of range\r\n', 0],
+    ],
+    [
+      ['xadd k 1-1 a b', '$3\r\n1-1\r\n', TOLD | WAS_MISSING | CHANGED],
+      ['xadd k MAXLEN 1 2-1 a b', '$3\r\n2-1\r\n', TOLD | CHANGED | REMOVED | TRIMMED],
+      ['xgroup k create g 0', '+OK\r\n', TOLD | CHANGED],
+      ['xgroup k createconsumer g c', ':1\r\n', TOLD | CHANGED | NEW_CONSUMER],
+      ['xgroup k createconsumer g c', ':0\r\n', TOLD],
+    ],
+  ];
+  for (const steps of cases) {
+    const key = openKey();
+    for (const [line, reply, facts] of steps) {
+      const parts = partsOf(key.run(askingFacts(requestOf(line))));
+      t.deepEqual({ reply: parts.reply.toString(), facts: parts.facts }, { reply, facts }, line);
+    }
+  }
+});
+
+test('who does not ask gets the reply alone, and so does who asks a node that does not know of this', (t) => {
+  const reply = openKey().run(requestOf('rpush k a'));
+  t.is(reply.toString(), ':1\r\n');
+  t.deepEqual(partsOf(reply), { reply, facts: 0 });
+});

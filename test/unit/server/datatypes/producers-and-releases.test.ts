@@ -1,0 +1,180 @@
+/** Streams whose producers name what they add, and whose consumers give entries back: on two nodes at once, and beside older nodes. */
+import test from 'ava';
+import fc from 'fast-check';
+import { ElementLog } from '../../../../cluster/collections/element-log.js';
+import { workNow } from '../../../../cluster/collections/key-command.js';
+import type { ActorId } from '../../../../cluster/versioning/actor.js';
+import type { Element } from '../../../../cluster/versioning/collection.js';
+import { Stream } from '../../../../server/datatypes/stream.js';
+import type { Group } from '../../../../server/datatypes/stream-group.js';
+import { idOf } from '../../../../server/datatypes/stream-id.js';
+import { trimStream } from '../../../../server/datatypes/stream-trim.js';
+import { meet, Side } from '../../cluster/collections/side.js';
+
+const IDS = [1, 2, 3, 4, 5, 6].map((ms) => idOf(BigInt(ms), 0n));
+
+function twoSides(...before: readonly string[]): readonly [Side, Side] {
+  const sides = [new Side('1'.repeat(16) as ActorId), new Side('2'.repeat(16) as ActorId, 1)] as const;
+  for (const command of before) sides[0].run(...command.split(' '));
+  meet(...sides);
+  return sides;
+}
+
+let counter = 1;
+
+function opened(elements: readonly Element[]): Stream {
+  return new Stream(
+    elements,
+    new ElementLog({ nextDot: () => ({ actor: 'a'.repeat(16) as ActorId, counter: counter++ }) }),
+  );
+}
+
+const GIVEN = ['XADD 1-1 f v1', 'XADD 2-1 f v2', 'XADD 3-1 f v3', 'XGROUP create g 0'];
+
+test('what both sides give back belongs to nobody, and whoever claims gets it first', (t) => {
+  const [one, other] = twoSides(...GIVEN);
+  one.run('XREADGROUP', 'g', 'c', '>', '3', '', '');
+  meet(one, other);
+  one.run('XNACK', 'g', 'FATAL', 'IDS', '1', '3-1');
+  other.run('XNACK', 'g', 'SILENT', 'IDS', '1', '2-1');
+  meet(one, other);
+  for (const side of [one, other]) {
+    t.is(side.run('XPENDING', 'g', '-', '+', '9'), '1-1 c :0 :1 2-1 :-1 :0 3-1 :-1 :9223372036854775807');
+  }
+  t.regex(other.run('xreadgroup claim', 'g', 'd', '>', '2', '', '', '99999'), /^2-1 f v2 :1 :0 3-1 f v3 :1 :92\d+$/);
+  meet(one, other);
+  t.is(one.run('XPENDING', 'g'), ':3 1-1 3-1 c 1 d 2');
+});
+
+test('an entry that one side has deleted for all groups is pending nowhere', (t) => {
+  const [one, other] = twoSides(...GIVEN);
+  one.run('XREADGROUP', 'g', 'c', '>', '3', '', '');
+  meet(one, other);
+  t.is(other.run('XDELEX', 'ACKED', 'IDS', '1', '1-1'), ':2');
+  t.is(other.run('XDELEX', 'DELREF', 'IDS', '1', '1-1'), ':1');
+  t.is(one.run('XACKDEL', 'g', 'ACKED', 'IDS', '1', '2-1'), ':1');
+  meet(one, other);
+  for (const side of [one, other]) t.is(side.run('XPENDING', 'g'), ':1 3-1 3-1 c 1');
+});
+
+test('an entry that came late stays, as its group has still to get it', (t) => {
+  const [one, other] = twoSides('XADD 1-1 f v1', 'XGROUP create g 0');
+  one.run('XADD', '5-1', 'f', 'v5');
+  one.run('XREADGROUP', 'g', 'c', '>', '9', 'noack', '');
+  other.run('XADD', '3-1', 'f', 'v3');
+  meet(one, other);
+  t.is(one.run('XTRIM', 'MAXLEN', '0', 'ACKED'), ':2');
+  t.is(one.run('XRANGE', '-', '+'), '3-1 f v3');
+});
+
+test('a stream that stays at its length looks at no more entries than it removes', (t) => {
+  const stream = opened([]);
+  for (let ms = 1; ms <= 5_000; ms++) stream.add(idOf(BigInt(ms), 0n), [Buffer.from('f'), Buffer.from('v')]);
+  let looks = 0;
+  const { isAwaited } = stream;
+  stream.isAwaited = (...words) => {
+    looks++;
+    return isAwaited.apply(stream, words);
+  };
+  t.is(workNow(trimStream(stream, { to: { length: 4_998 }, isRough: false, limit: 0, unacknowledged: 'kept' })), 2);
+  t.is(looks, 2);
+});
+
+test('what a producer has added at one node is not added again at another, and the counts of both add up', (t) => {
+  const [one, other] = twoSides('XADD 1-1 f v1');
+  const id = one.run('XADD', 'IDMP', 'p', 'a', '*', 'f', 'a');
+  other.run('XADD', 'IDMP', 'p', 'b', '*', 'f', 'b');
+  meet(one, other);
+  t.is(other.run('XADD', 'IDMP', 'p', 'a', '*', 'f', 'a'), id);
+  one.run('XADD', 'IDMP', 'p', 'b', '*', 'f', 'b');
+  meet(one, other);
+  t.is(one.run('XLEN'), ':3');
+  t.regex(one.run('XINFO', 'stream'), /pids-tracked :1 iids-tracked :2 iids-added :2 iids-duplicates :2/);
+});
+
+test('of many names a stream keeps the last ones of each producer, and forgets those whose time is over', (t) => {
+  const stream = opened([]);
+  stream.producers.settings = { durationSeconds: 10, namesMax: 2 };
+  const name = (producer: string, names: string, nowMs: number): void => {
+    for (const one of names) stream.named({ producer, name: one }, IDS[0] as string, nowMs);
+  };
+  name('gone', 'xyz', 1_000);
+  name('p', 'abc', 5_000);
+  const known = (producer: string, names: string, nowMs: number): string =>
+    [...names].filter((one) => stream.producers.idOf({ producer, name: one }, nowMs) !== undefined).join('');
+  t.deepEqual([known('p', 'abc', 5_000), known('gone', 'xyz', 5_000)], ['bc', 'yz']);
+  name('p', 'd', 12_000);
+  t.deepEqual([known('p', 'abcd', 12_000), known('gone', 'xyz', 12_000)], ['cd', '']);
+  // Nothing is left of a producer that does not come again.
+  t.is(stream.elements().filter(({ name: element }) => element.startsWith('a')).length, 2);
+  const again = opened(stream.elements());
+  t.deepEqual(again.producers.settings, { durationSeconds: 10, namesMax: 2 });
+  again.named({ producer: 'p', name: 'e' }, IDS[0] as string, 13_000);
+  t.deepEqual(again.producers.counts(13_000), { producers: 1, names: 2 });
+  t.is(again.producers.idOf({ producer: 'p', name: 'c' }, 13_000), undefined);
+});
+
+test('a node keeps the elements that a newer one has added', (t) => {
+  const stream = opened([]);
+  stream.add(IDS[0] as string, [Buffer.from('f'), Buffer.from('v')]);
+  const [element] = stream.elements();
+  const newer = { ...(element as Element), name: 'zsomething', value: Buffer.from('new') };
+  const held = opened([...stream.elements(), newer]);
+  held.add(IDS[1] as string, [Buffer.from('f'), Buffer.from('v')]);
+  held.createGroup('g', IDS[0] as string, undefined);
+  t.deepEqual(
+    held.elements().find(({ name }) => name === newer.name),
+    newer,
+  );
+});
+
+test('a consumer of which an older node has written only when it was seen was active then', (t) => {
+  const stream = opened([]);
+  stream.createGroup('g', IDS[0] as string, undefined);
+  stream.group('g')?.see('c', 5_000);
+  t.is(stream.group('g')?.consumer('c')?.activeMs, 0);
+  const older = stream
+    .elements()
+    .map((element) => (element.name.startsWith('c') ? { ...element, value: element.value.subarray(0, 8) } : element));
+  t.is(opened(older).group('g')?.consumer('c')?.activeMs, 5_000);
+});
+
+const deed = fc.record({
+  kind: fc.constantFrom('give', 'give', 'release', 'acknowledge', 'reopen'),
+  id: fc.constantFrom(...IDS),
+  ms: fc.integer({ min: 1_000, max: 1_005 }),
+  consumer: fc.constantFrom('a', 'b', ''),
+});
+
+test('what is pending is known by its delivery: first what nobody has, in the order in which it was given back', (t) => {
+  fc.assert(
+    fc.property(fc.array(deed, { maxLength: 40 }), (deeds) => {
+      let stream = opened([]);
+      stream.createGroup('g', IDS[0] as string, undefined);
+      let released: string[] = [];
+      for (const { kind, id, ms, consumer } of deeds) {
+        const group = stream.group('g') as Group;
+        if (kind === 'reopen') {
+          stream = opened(stream.elements());
+          continue;
+        }
+        released = released.filter((other) => other !== id);
+        if (kind === 'release') {
+          group.release(id, 1);
+          released.push(id);
+        } else if (kind === 'give') {
+          group.see(consumer, ms);
+          group.give(id, consumer, ms + 2 ** 33, 1);
+        } else {
+          group.acknowledge(id);
+        }
+        const given = [...group.pending].filter((one) => one.consumer !== undefined);
+        given.sort((one, other) => one.deliveredMs - other.deliveredMs || (one.id < other.id ? -1 : 1));
+        t.deepEqual(
+          [...group.delivered].map((one) => one.id),
+          [...released, ...given.map((one) => one.id)],
+        );
+      }
+    }),
+  );
+});

@@ -1,0 +1,20 @@
+import test from 'ava';
+import { sorted } from '../../../../server/datatypes/sorted.js';
+import { ITEMS_A_STEP } from '../../../../server/datatypes/work.js';
+import { Prng } from '../../../simulation/prng.js';
+
+for (const size of [0, 1, ITEMS_A_STEP, ITEMS_A_STEP + 1, 7 * ITEMS_A_STEP]) {
+  test(`${size} items are sorted in parts`, (t) => {
+    const random = new Prng(size);
+    const items = Array.from({ length: size }, () => random.below(1_000_000));
+    const work = sorted(items, (a, b) => a - b);
+    let turns = 0;
+    let step = work.next();
+    for (; step.done !== true; step = work.next()) turns++;
+    t.deepEqual(
+      step.value,
+      items.toSorted((a, b) => a - b),
+    );
+    t.true(turns >= size / ITEMS_A_STEP - 1);
+  });
+}

@@ -1,0 +1,57 @@
+import test from 'ava';
+import { Lag } from '../../../../../server/migration/from-redis/lag.js';
+
+function setUp() {
+  const world = { nowMs: 0, applied: 100, info: 'role:master\r\nmaster_replid:a\r\nmaster_repl_offset:100\r\n' };
+  const lag = new Lag({
+    ask: async () => world.info,
+    applied: () => ({ id: 'a', offset: world.applied }),
+    nowMs: () => world.nowMs,
+  });
+  return { world, lag };
+}
+
+test('only a recent answer of the source counts', async (t) => {
+  const { world, lag } = setUp();
+  t.is(lag.problem, 'has not answered yet');
+  await lag.look();
+  t.is(lag.problem, undefined);
+  world.nowMs = 6000;
+  t.is(lag.problem, 'has not answered for 6 s');
+  t.false(lag.hasReached(0));
+});
+
+test('a moment is reached once an offset that was sampled after it is written', async (t) => {
+  const { world, lag } = setUp();
+  await lag.look();
+  world.nowMs = 10;
+  t.false(lag.hasReached(10));
+  world.info = world.info.replace('100', '150');
+  await lag.look();
+  t.deepEqual([lag.bytes, lag.hasReached(10)], [50, false]);
+  world.applied = 150;
+  world.info = world.info.replace('150', '200');
+  await lag.look();
+  t.deepEqual([lag.bytes, lag.hasReached(10)], [50, true]);
+});
+
+for (const [what, fields, problem] of [
+  ['another server at its address', 'master_replid:b', /new replication id/],
+  [
+    'a replica without a link',
+    'master_replid:a\r\nrole:slave\r\nmaster_link_status:down',
+    /link to its master is down/,
+  ],
+  [
+    'a replica of a stalled master',
+    'master_replid:a\r\nrole:slave\r\nmaster_link_status:up\r\nmaster_last_io_seconds_ago:16',
+    /silent for 16 s/,
+  ],
+] as const) {
+  test(`the answer of ${what} does not count`, async (t) => {
+    const { world, lag } = setUp();
+    world.info = `${fields}\r\nmaster_repl_offset:100\r\n`;
+    await lag.look();
+    t.regex(lag.problem ?? '', problem);
+  });
+}

@@ -1,0 +1,140 @@
+import test from 'ava';
+import type { NodeClient, NodeReply } from '../../../../../server/client/node-client.js';
+import { sealed } from '../../../../../server/datatypes/rdb/payload.js';
+import { Replay } from '../../../../../server/migration/from-redis/replay.js';
+import { type SourceCommand, wordsOf } from '../../../../../server/migration/from-redis/source-parser.js';
+import { Target } from '../../../../../server/migration/from-redis/target.js';
+import { TouchedKeys } from '../../../../../server/migration/from-redis/touched-keys.js';
+import type { ValueReader } from '../../../../../server/migration/from-redis/value-reader.js';
+import type { KeyImport } from '../../../../../server/migration/import-export/import-keys.js';
+
+/** A source that counts, and a node that has counters too. Some of its answers are lost. */
+class Sides {
+  readonly theirs = new Map<string, number>();
+  readonly ours = new Map<string, number>();
+  /** What the node answers to the next `EXEC` in place of its result. It has run all the same, or not. */
+  next: { readonly reply: Error; readonly hasRun: boolean } | undefined;
+  readonly reads: string[] = [];
+  #queue: string[] | undefined;
+  #offset = 0;
+
+  /** The source runs a command, and sends it. */
+  write(...words: string[]): SourceCommand {
+    const [name, key] = words;
+    if (name.endsWith('incr')) this.theirs.set(key, (this.theirs.get(key) ?? 0) + 1);
+    const text = words.map((word) => `$${word.length}\r\n${word}\r\n`).join('');
+    const bytes = Buffer.from(`*${words.length}\r\n${text}`);
+    this.#offset += bytes.length;
+    return { kind: 'command', name, bytes, end: this.#offset };
+  }
+
+  replay(wasRunUntil = 0): Replay {
+    const client = {
+      isOpen: true,
+      ask: async (name: string) => (/MULTI|EXEC/.test(name) ? this.#answer([name.toLowerCase()]) : Buffer.from('OK')),
+      pass: async (bytes: Buffer) => this.#answer(wordsOf({ bytes }).map(String)),
+    } as unknown as NodeClient;
+    const keys = {
+      take: async ({ name, value }: { name: Buffer; value: Buffer }) => this.ours.set(String(name), value[0]),
+      end: async () => undefined,
+    } as unknown as KeyImport;
+    const target = Object.assign(new Target(async () => client), { keys: async () => keys });
+    const reader = {
+      read: async (key: { readonly db: number; readonly name: Buffer }) => {
+        this.reads.push(String(key.name));
+        const payload = sealed([Buffer.of(0, this.theirs.get(String(key.name)) ?? 0)]);
+        return { key, payload, expiryMs: 0, offset: this.#offset };
+      },
+    } as unknown as ValueReader;
+    const touched = new TouchedKeys(async (_command, _getkeys, ...words) => [words[1]]);
+    return new Replay({ target, keys: touched, reader }, { offset: 0, db: 0, wasRunUntil });
+  }
+
+  #answer([name, key]: readonly string[]): NodeReply {
+    if (name === 'multi') this.#queue = [];
+    else if (name === 'exec') return this.#execute(this.#queue ?? []);
+    else if (name === 'flushdb') return Buffer.from('OK');
+    else if (name === 'json.incr') return new Error("ERR unknown command 'json.incr'");
+    else if (this.#queue === undefined) return this.#execute([key]);
+    else this.#queue.push(key);
+    return Buffer.from('QUEUED');
+  }
+
+  #execute(keys: readonly string[]): NodeReply {
+    this.#queue = undefined;
+    const { next } = this;
+    this.next = undefined;
+    if (next?.hasRun !== false) for (const key of keys) this.ours.set(key, (this.ours.get(key) ?? 0) + 1);
+    return next?.reply ?? keys.map(() => 1);
+  }
+}
+
+for (const hasRun of [true, false]) {
+  test(`nothing counts twice if a node dies that ${hasRun ? 'has run all' : 'has run nothing'}`, async (t) => {
+    const sides = new Sides();
+    const replay = sides.replay();
+    sides.next = { reply: new Error('INDOUBT a write may still persist'), hasRun };
+    for (const key of ['a', 'b', 'a']) await replay.take(sides.write('incr', key));
+    // The source has written these before its values are read: they must not count again.
+    const late = ['a', 'c', 'multi', 'b', 'exec'].map((key) =>
+      key === 'multi' || key === 'exec' ? sides.write(key) : sides.write('incr', key),
+    );
+    await replay.rest();
+    await replay.settle();
+    t.deepEqual(sides.reads.sort(), ['a', 'b']);
+    for (const command of late) await replay.take(command);
+    await replay.take(sides.write('incr', 'a'));
+    await replay.settle();
+    t.deepEqual(new Map([...sides.ours].sort()), new Map([...sides.theirs].sort()));
+    t.deepEqual(sides.reads.sort(), ['a', 'b']);
+    t.is(replay.applied.offset, replay.position);
+  });
+}
+
+test('what may have run before a new start is read, and what comes then runs', async (t) => {
+  const sides = new Sides();
+  const before = ['a', 'b', 'a'].map((key) => sides.write('incr', key));
+  sides.ours.set('a', 1);
+  const replay = sides.replay(before.at(-1)?.end);
+  for (const command of before) await replay.take(command);
+  await replay.rest();
+  t.deepEqual(sides.ours, sides.theirs);
+  await replay.take(sides.write('incr', 'a'));
+  await replay.settle();
+  t.deepEqual(
+    sides.ours,
+    new Map([
+      ['a', 3],
+      ['b', 1],
+    ]),
+  );
+  t.deepEqual(sides.reads.sort(), ['a', 'b']);
+});
+
+test('the keys of unknown commands are read, and the commands counted', async (t) => {
+  const sides = new Sides();
+  const replay = sides.replay();
+  for (const words of [
+    ['incr', 'a'],
+    ['json.incr', 'j'],
+    ['json.incr', 'j'],
+    ['incr', 'b'],
+  ]) {
+    await replay.take(sides.write(...words));
+    await replay.settle();
+  }
+  t.deepEqual(sides.ours, sides.theirs);
+  t.deepEqual([...replay.unknown], [['json.incr', 2]]);
+});
+
+test('a flush of another database does not make a value that was read ahead count twice', async (t) => {
+  const sides = new Sides();
+  const replay = sides.replay();
+  sides.next = { reply: new Error('INDOUBT a write may still persist'), hasRun: true };
+  await replay.take(sides.write('incr', 'a'));
+  const late = [['select', '1'], ['flushdb'], ['select', '0'], ['incr', 'a']].map((words) => sides.write(...words));
+  await replay.settle();
+  for (const command of late) await replay.take(command);
+  await replay.settle();
+  t.is(sides.ours.get('a'), 2);
+});

@@ -1,0 +1,102 @@
+import test from 'ava';
+import type { Timers } from '../../../../../cluster/ports/timers.js';
+import { commandRows } from '../../../../../server/commands/table.js';
+import { KeySampler } from '../../../../../server/monitoring/cluster/key-sampler.js';
+import { CommandTable } from '../../../../../server/protocol/catalog/command-table.js';
+
+const commands = new CommandTable(commandRows);
+
+/** A sampler that somebody has asked, with a time and a chance of its own. */
+function asked() {
+  let nowUs = 0;
+  let tick: (() => void) | undefined;
+  let state = 1;
+  let draws = 0;
+  const timers: Timers = {
+    every: (_periodMs, callback) => {
+      tick = callback;
+      return {
+        stop: () => {
+          tick = undefined;
+        },
+      };
+    },
+    after: () => ({ stop: () => undefined }),
+    endOfTurn: () => undefined,
+  };
+  const sampler = new KeySampler({ nowMs: () => 0, monotonicUs: () => nowUs }, timers, () => {
+    draws++;
+    state = (state * 48_271) % 2_147_483_647;
+    return state / 2_147_483_647;
+  });
+  sampler.ask();
+  return {
+    sampler,
+    draws: () => draws,
+    send: (...words: string[]): void => {
+      const args = words.map((word) => Buffer.from(word));
+      const command = commands.find(args[0]);
+      if (command !== undefined) sampler.note(command.row, args, { db: 1 });
+    },
+    pass: (seconds: number): void => {
+      for (let left = seconds; left > 0; left--) {
+        nowUs += 1e6;
+        tick?.();
+      }
+    },
+  };
+}
+
+test('a quiet node counts each key, and tells reads from writes', (t) => {
+  const { sampler, send, pass } = asked();
+  send('COPY', 'from', 'to');
+  send('GET', 'to');
+  send('PING');
+  pass(2);
+  t.deepEqual(sampler.ask(), {
+    seconds: 2,
+    keys: [
+      { db: 1, key: 'from', perSecond: 0.5, writesPerSecond: 0 },
+      { db: 1, key: 'to', perSecond: 1, writesPerSecond: 0.5 },
+    ],
+  });
+});
+
+test('a busy node finds hot keys that come in turn, with few samples', (t) => {
+  const { sampler, send, pass, draws } = asked();
+  for (let second = 0; second < 12; second++) {
+    for (let round = 0; round < 5000; round++) {
+      send('GET', 'one');
+      send('GET', `cold ${second} ${round}`);
+      send('SET', 'two', 'x');
+      send('GET', 'one');
+    }
+    pass(1);
+  }
+  const { seconds, keys } = sampler.ask();
+  t.is(seconds, 10);
+  t.deepEqual(keys.map(({ key, perSecond }) => `${key} ${Math.round(perSecond / 1000)}`).sort(), ['one 10', 'two 5']);
+  t.true(draws() < 20_000, 'of 240,000 requests');
+});
+
+test('many keys in a request, and long ones, take little memory', (t) => {
+  const { sampler, send, pass } = asked();
+  send('MGET', ...Array.from({ length: 1600 }, () => 'same'));
+  pass(1);
+  t.like(sampler.ask().keys, [{ key: 'same', perSecond: 1600 }]);
+  for (let key = 0; key < 1000; key++) send('GET', String(key).padEnd(60_000));
+  t.true(sampler.ask().keys.length < 20);
+});
+
+test('sampling ends half a minute after the last question', (t) => {
+  const { sampler, send, pass } = asked();
+  pass(29);
+  sampler.ask();
+  pass(29);
+  t.true(sampler.isOn);
+  send('GET', 'key');
+  pass(1);
+  t.false(sampler.isOn);
+  t.deepEqual(sampler.ask(), { seconds: 0, keys: [] });
+  t.true(sampler.isOn);
+});

@@ -1,0 +1,130 @@
+import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import net from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import test from 'ava';
+import { clientLine } from '../../../../../server/net/connection/client-line.js';
+import { ListenError } from '../../../../../server/net/connection/listen-error.js';
+import type { ReplySlot } from '../../../../../server/net/connection/reply-line.js';
+import { Loopback, TestClient, until } from './loopback.js';
+
+function pong(slot: ReplySlot): void {
+  slot.out.simple('PONG');
+  slot.complete();
+}
+
+async function ping(host: string, port: number): Promise<string> {
+  const socket = net.connect({ host, port });
+  socket.end('PING\r\n');
+  const chunks: Buffer[] = [];
+  for await (const chunk of socket) chunks.push(chunk);
+  return Buffer.concat(chunks).toString();
+}
+
+test('clients come through a Unix socket, in the place of one that was left', async (t) => {
+  const loopback = await Loopback.start((slot) => {
+    slot.out.simple('OK');
+    slot.complete();
+  });
+  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-socket-'));
+  t.teardown(async () => {
+    await loopback.stop();
+    rmSync(folder, { recursive: true });
+  });
+  const path = join(folder, 'redis.sock');
+  writeFileSync(path, 'left');
+  await loopback.listener.listenLocally({ path, mode: 0o770, backlog: 10 });
+  t.is(statSync(path).mode & 0o777, 0o770);
+  const client = new TestClient(net.connect(path));
+  client.send('PING\r\n');
+  await client.receives('+OK\r\n');
+  t.is(loopback.newest().address, `${path}:0`);
+  t.regex(clientLine(loopback.newest(), 0), / flags=U /);
+  client.socket.end();
+  const missing = { path: join(folder, 'none', 'redis.sock'), mode: undefined, backlog: 10 };
+  await t.throwsAsync(loopback.listener.listenLocally(missing), { message: /^cannot listen on the Unix socket / });
+});
+
+test('an address in use is named', async (t) => {
+  const first = await Loopback.start(pong);
+  const second = await Loopback.start(pong);
+  const { port } = first.listener;
+  const error = await t.throwsAsync(second.listener.listen({ bind: ['127.0.0.1'], port, backlog: 10 }), {
+    instanceOf: ListenError,
+  });
+  t.is(error?.message, `cannot listen on 127.0.0.1:${port}: the address is in use`);
+  await first.stop();
+  await second.stop();
+});
+
+test('an address that this machine has not got is named, or passed over where it may be missing', async (t) => {
+  const loopback = await Loopback.start(pong);
+  const listen = (bind: string[]) => loopback.listener.listen({ bind, port: 0, backlog: 10 });
+  await t.throwsAsync(listen(['192.0.2.1']), {
+    message: 'cannot listen on 192.0.2.1:0: this machine has no such address',
+  });
+  await t.throwsAsync(listen(['-192.0.2.1']), { message: 'cannot listen: none of the bind addresses exists' });
+  const port = await listen(['-192.0.2.1', '127.0.0.1']);
+  t.is(await ping('127.0.0.1', port), '+PONG\r\n');
+  await loopback.stop();
+});
+
+test('several addresses share one port', async (t) => {
+  const loopback = await Loopback.start(pong);
+  const port = await loopback.listener.listen({ bind: ['127.0.0.2', '127.0.0.3'], port: 0, backlog: 10 });
+  t.is(await ping('127.0.0.2', port), '+PONG\r\n');
+  t.is(await ping('127.0.0.3', port), '+PONG\r\n');
+  await loopback.stop();
+});
+
+test.serial(
+  'a silent client is probed as by Redis: after a while, then three times within as long again',
+  async (t) => {
+    const asked: unknown[][] = [];
+    const { setKeepAlive } = net.Socket.prototype;
+    t.teardown(() => {
+      net.Socket.prototype.setKeepAlive = setKeepAlive;
+    });
+    net.Socket.prototype.setKeepAlive = function (...given: unknown[]) {
+      asked.push(given);
+      return this;
+    };
+    const loopback = await Loopback.start(pong);
+    t.is(await ping('127.0.0.1', loopback.listener.port), '+PONG\r\n');
+    t.deepEqual(asked, [[true, 300_000, 100_000, 3]]);
+    await loopback.stop();
+  },
+);
+
+test('closing answers what is under way, and cuts off who dallies', async (t) => {
+  const waiting: ReplySlot[] = [];
+  const loopback = await Loopback.start((slot) => waiting.push(slot));
+  const [served, dallying] = [await loopback.connect(), await loopback.connect()];
+  served.send('PING\r\n');
+  dallying.send('PING\r\n');
+  await until(() => waiting.length === 2);
+  const { port } = loopback.listener;
+  const closing = loopback.listener.close(200);
+  const [first] = waiting;
+  if (first !== undefined) pong(first);
+  await closing;
+  t.is(loopback.clients.count, 0);
+  await until(() => served.isClosed && dallying.isClosed);
+  t.is(served.received + dallying.received, '+PONG\r\n');
+  await t.throwsAsync(ping('127.0.0.1', port), { code: 'ECONNREFUSED' });
+});
+
+test('a request that waits stays as it was sent, whatever other clients send meanwhile', async (t) => {
+  const waiting: { readonly slot: ReplySlot; readonly args: readonly Buffer[] }[] = [];
+  const loopback = await Loopback.start((slot, args) => waiting.push({ slot, args }));
+  const clients = [await loopback.connect(), await loopback.connect(), await loopback.connect()];
+  for (const [at, client] of clients.entries()) {
+    client.send(`ECHO ${String(at).repeat(20)}\r\n`);
+    await until(() => waiting.length === at + 1);
+  }
+  t.deepEqual(
+    waiting.map(({ args }) => args[1]?.toString()),
+    ['0', '1', '2'].map((digit) => digit.repeat(20)),
+  );
+  await loopback.stop();
+});

@@ -1,0 +1,49 @@
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, Socket } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
+import test from 'ava';
+import { DirectWriter } from '../../../../../cluster/wire/direct-writes.js';
+import { SocketWriter } from '../../../../../server/net/connection/socket-writer.js';
+
+test('a socket that has failed takes nothing: what is written stays unsent, and nobody hears that it was sent', async (t) => {
+  const socket = new Socket();
+  const errored = new Promise((resolve) => socket.once('error', resolve));
+  socket.destroy(new Error('reset'));
+  const writer = new SocketWriter(socket, { nowMs: () => 0, monotonicUs: () => 0 }, () => t.fail('it was sent'));
+  t.false(writer.write(Buffer.alloc(1_000_000)));
+  t.is(writer.unsentBytes, 1_000_000);
+  await errored;
+  t.is(writer.unsentBytes, 1_000_000);
+});
+
+test('memory is given back once, when all of a lot is gone, though the write before it went through the stream', async (t) => {
+  const server = createServer();
+  server.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const there = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  const [here] = (await once(server, 'connection')) as [Socket];
+  server.close();
+  t.teardown(() => {
+    here.destroy();
+    there.destroy();
+  });
+  let sent = 0;
+  const writer = new SocketWriter(here, { nowMs: () => 0, monotonicUs: () => 0 }, () => {
+    sent++;
+    t.is(here.destroyed ? 0 : new DirectWriter(here).queuedBytes, 0);
+  });
+  // The first write of a process shows how the others are made; its callback comes after the second has begun.
+  t.true(writer.write(Buffer.from('first')));
+  t.false(writer.write(Buffer.alloc(20_000_000)));
+  await setImmediate();
+  t.is(sent, 0);
+  t.is(writer.unsentBytes, 20_000_000);
+  let received = 0;
+  for await (const chunk of there) {
+    received += (chunk as Buffer).length;
+    if (received === 20_000_005) break;
+  }
+  await setImmediate();
+  t.is(sent, 1);
+  t.is(writer.unsentBytes, 0);
+});

@@ -1,0 +1,30 @@
+import test from 'ava';
+import { TrackedKeys } from '../../../../../server/notifications/tracking/tracked-keys.js';
+
+test('each key knows who holds it, once, and forgets it when it is taken', (t) => {
+  const keys = new TrackedKeys<{ id: string }>(() => false);
+  const [a, b] = [{ id: 'a' }, { id: 'b' }];
+  for (const holder of [a, a, b, b]) keys.add('both', holder);
+  keys.add('one', b);
+  t.deepEqual([keys.size, keys.items, keys.oldest()], [2, 3, 'both']);
+  t.deepEqual(keys.take('both'), [a, b]);
+  t.deepEqual(keys.take('both'), []);
+  t.deepEqual([keys.size, keys.items], [1, 1]);
+  t.deepEqual(keys.take('one'), [b]);
+  keys.add('again', a);
+  keys.clear();
+  t.deepEqual([keys.size, keys.items, keys.oldest()], [0, 0, undefined]);
+});
+
+test('holders that have gone do not pile up', (t) => {
+  const keys = new TrackedKeys<{ hasGone: boolean }>(({ hasGone }) => hasGone);
+  const stay = Array.from({ length: 10 }, () => ({ hasGone: false }));
+  for (let count = 0; count < 1000; count++) {
+    for (const holder of [...stay, { hasGone: true }]) keys.add('k', holder);
+    keys.add('another', { hasGone: true });
+  }
+  t.true(keys.items < 4 * stay.length);
+  const left = keys.take('k').filter(({ hasGone }) => !hasGone);
+  t.deepEqual(new Set(left), new Set(stay));
+  t.is(keys.items, keys.take('another').length);
+});

@@ -1,0 +1,78 @@
+import test from 'ava';
+import { Tracker, type TrackingChoice } from '../../../../../server/notifications/tracking/tracker.js';
+
+const DEFAULT: TrackingChoice = {
+  redirect: 0,
+  isBroadcast: false,
+  isOptIn: false,
+  isOptOut: false,
+  isNoLoop: false,
+};
+
+function trackerOf(choice: Partial<TrackingChoice> = {}) {
+  const client = { resp: 3 as const, outstanding: 0, replies: { push: () => undefined } };
+  const tracker = new Tracker(
+    client,
+    { ...DEFAULT, ...choice },
+    () => undefined,
+    () => undefined,
+  );
+  return { client, tracker };
+}
+
+test('a client hears again of a key that changed while it was being read, behind the reply', (t) => {
+  const { client, tracker } = trackerOf();
+  client.outstanding = 1;
+  tracker.changed('k', '', 8, false);
+  t.deepEqual(tracker.takeDue(), [['k']]);
+  tracker.answered({ names: ['other'], began: 7 });
+  t.deepEqual(tracker.takeDue(), []);
+  tracker.answered({ names: ['k'], began: 7 });
+  t.deepEqual(tracker.takeDue(), [['k']]);
+  tracker.answered({ names: ['k'], began: 8 });
+  t.deepEqual(tracker.takeDue(), []);
+});
+
+test('where all keys may have changed, a client hears by name of those that it was reading, before and behind the reply', (t) => {
+  const { tracker } = trackerOf();
+  const reads = { names: ['k'], began: 2 };
+  tracker.reads(reads);
+  tracker.allChanged(3);
+  t.deepEqual(tracker.takeDue(), [['k'], undefined]);
+  tracker.answered({ names: ['later'], began: 3 });
+  t.deepEqual(tracker.takeDue(), []);
+  tracker.answered(reads);
+  t.deepEqual(tracker.takeDue(), [['k']]);
+  tracker.allChanged(4);
+  t.deepEqual(tracker.takeDue(), [undefined]);
+});
+
+test('keys of one turn are told together for each prefix with BCAST, else one by one', (t) => {
+  const changes = [
+    ['a1', 'a'],
+    ['b1', 'b'],
+    ['a2', 'a'],
+  ] as const;
+  const [broadcast, other] = [trackerOf({ isBroadcast: true }).tracker, trackerOf().tracker];
+  for (const [name, prefix] of changes) {
+    broadcast.changed(name, prefix, 1, false);
+    other.changed(name, '', 1, false);
+  }
+  t.deepEqual(broadcast.takeDue(), [['a1', 'a2'], ['b1']]);
+  t.deepEqual(other.takeDue(), [['a1'], ['b1'], ['a2']]);
+});
+
+test('what CLIENT CACHING says is for the next command, or for the next transaction', (t) => {
+  const { tracker } = trackerOf({ isOptIn: true });
+  const tracks = (fullName: string): boolean => {
+    tracker.commandBegins(fullName);
+    return tracker.tracksReads;
+  };
+  t.false(tracks('get'));
+  tracks('client|caching');
+  tracker.isCachingGiven = true;
+  t.deepEqual(['get', 'get'].map(tracks), [true, false]);
+  tracks('client|caching');
+  tracker.isCachingGiven = true;
+  t.deepEqual(['multi', 'exec', 'get'].map(tracks), [true, true, false]);
+});

@@ -1,0 +1,76 @@
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, truncateSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { openProcessLog } from '../../../../server/process/process-log.js';
+
+function logIn(t: ExecutionContext) {
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-log-'));
+  t.teardown(() => rmSync(dir, { recursive: true, force: true }));
+  return { dir, log: openProcessLog({ dir, logfile: 'log/node.log', loglevel: 'notice', clientPort: 1 }) };
+}
+
+function linesOf(path: string): Record<string, unknown>[] {
+  return readFileSync(path, 'utf8')
+    .split('\n')
+    .filter((line) => line !== '')
+    .map((line) => JSON.parse(line) as Record<string, unknown>);
+}
+
+test('a log that can not be written any more ends nothing', (t) => {
+  // Every write to it fails for want of space.
+  const log = openProcessLog({ dir: '', logfile: '/dev/full', loglevel: 'notice', clientPort: 1 });
+  t.notThrows(() => {
+    for (let i = 0; i < 2_000; i++) log.info({ i }, 'a line '.repeat(100));
+  });
+});
+
+test('the log goes on in a new file once the old one was renamed, without a signal', (t) => {
+  const { dir, log } = logIn(t);
+  const path = join(dir, 'log/node.log');
+  for (const name of ['1', '2']) {
+    log.info({}, `before ${name}`);
+    renameSync(path, `${path}.${name}`);
+    log.info({}, `after ${name}`);
+  }
+  const messages = [`${path}.1`, `${path}.2`, path].map((file) => linesOf(file).map(({ msg }) => msg));
+  t.deepEqual(messages, [['before 1'], ['after 1', 'before 2'], ['after 2']]);
+  truncateSync(path);
+  log.info({}, 'after a copy');
+  t.deepEqual(
+    linesOf(path).map(({ msg }) => msg),
+    ['after a copy'],
+  );
+});
+
+test('where no new file can be made the old one goes on', (t) => {
+  const { dir, log } = logIn(t);
+  const path = join(dir, 'log/node.log');
+  renameSync(path, join(dir, 'old.log'));
+  mkdirSync(path);
+  log.info({}, 'first');
+  log.info({}, 'second');
+  rmSync(path, { recursive: true });
+  log.info({}, 'third');
+  t.is(linesOf(join(dir, 'old.log')).length, 2);
+  t.is(linesOf(path).length, 1);
+});
+
+test('less grave messages are left out, by a level that may change at any time', (t) => {
+  const { dir, log } = logIn(t);
+  log.debug({}, 'one');
+  log.keepFrom('debug');
+  log.debug({}, 'two');
+  log.keepFrom('warning');
+  log.info({}, 'three');
+  t.deepEqual(
+    linesOf(join(dir, 'log/node.log')).map(({ msg }) => msg),
+    ['two'],
+  );
+});
+
+test('people can read the time of a line', (t) => {
+  const { dir, log } = logIn(t);
+  log.info({}, 'now');
+  t.regex(String(linesOf(join(dir, 'log/node.log'))[0]?.time), /^20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/);
+});

@@ -1,0 +1,56 @@
+import test from 'ava';
+import { LongScripts } from '../../../../server/scripting/long-script.js';
+import type { ScriptHost } from '../../../../server/scripting/script-host.js';
+
+const HOST: ScriptHost = {
+  call: () => ({ error: 'ERR there are no commands here' }),
+  mayRun: () => undefined,
+  log: () => undefined,
+  mustStop: () => undefined,
+};
+
+test('scripts wait where there are as many threads as there may be, and can be ended meanwhile', async (t) => {
+  const scripts = new LongScripts(1);
+  const run = (text: string, msMax: number): Promise<string> =>
+    new Promise((resolve) => {
+      const script = { script: { sha: text, text: Buffer.from(text) }, keys: [], args: [], resp: 2 } as const;
+      scripts.run(script, [], HOST, msMax, (_end, reply) => resolve(reply.toString()));
+    });
+  const ended: string[] = [];
+  const all = [run('while true do end', 0), run('return 2', 0), run('return 3', 0)].map(async (reply) =>
+    ended.push(await reply),
+  );
+  const [endless, second] = scripts.running;
+  second?.end('ERR the second');
+  await all[1];
+  endless?.end('ERR the first');
+  await Promise.all(all);
+  t.deepEqual(ended, ['-ERR the second\r\n', '-ERR the first\r\n', ':3\r\n']);
+  t.is(scripts.running.length, 0);
+});
+
+test('a script waits for the answer to its call, also if it is woken too early', async (t) => {
+  const { notify } = Atomics;
+  t.teardown(() => {
+    Atomics.notify = notify;
+  });
+  let signal: Int32Array | undefined;
+  Atomics.notify = (array: Int32Array | BigInt64Array, index: number): number => {
+    if (!(array instanceof Int32Array)) return 0;
+    signal = array;
+    return notify(array, index);
+  };
+  const pause = new Int32Array(new SharedArrayBuffer(4));
+  const call = (): Buffer => {
+    if (signal !== undefined) notify(signal, 0);
+    // The thread has time to go on without its answer.
+    Atomics.wait(pause, 0, 0, 20);
+    return Buffer.from(':1\r\n');
+  };
+  const text = 'local sum = 0 for i = 1, 5 do sum = sum + redis.call("x") end return sum';
+  const script = { script: { sha: text, text: Buffer.from(text) }, keys: [], args: [], resp: 2 } as const;
+  const reply = await new Promise<string>((resolve) => {
+    new LongScripts().run(script, [], { ...HOST, call }, 0, (_end, bytes) => resolve(bytes.toString()));
+  });
+  t.is(reply, ':5\r\n');
+});
